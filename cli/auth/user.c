@@ -14,11 +14,6 @@
 #include "cli/auth/own_overlaps.h"
 #include "core/access/key.h"
 #include "core/base/errors.h"
-#include "core/base/level.h"
-
-/* How long to retry raising the format level, and the pause between attempts. The leader of a
- * new cluster may need this time to reach every server. */
-enum { MEET_MS = 5000, LOOK_US = 50000 };
 
 /* Prints an error and returns the exit status. For bad_params and in_use, prints only the
  * server's message, because the usual explanation of these codes would mislead here. */
@@ -141,48 +136,13 @@ static int write_file(const struct options *o, struct remote *remote,
     return tell_added(o, f->path, added->number);
 }
 
-/* --- raising the format level for users --- */
-
-static void on_levels(void *ctx, const msgpack_object *result)
-{
-    *(uint64_t *) ctx = rpc_uint(rpc_member(result, "level_newest"), 1);
-}
-
-static int ask_level_up(const struct options *o, struct remote *remote)
-{
-    uint64_t newest = 0;
-    struct ask a;
-
-    int code = ask_plain(o, remote, METHOD_STATUS, on_levels, &newest);
-    if (code != 0 || newest < LEVEL_0_2) return code != 0 ? code : ERR_NOT_ALL_READY;
-    ask_init(&a, o, METHOD_UPGRADE, false);
-    pack_uint(&a.params, LEVEL_0_2);
-    a.args_count = 1;
-    code = ask_send_once(&a, remote, NULL, NULL);
-    if (code == 0 && !options_given(o, FLAG_QUIET)) {
-        report_note(
-            o->command,
-            "user accounts need a newer data format, so this command raised the cluster's "
-            "format level to 2");
-    }
-    return code;
-}
-
-/* Sends the request to add a user. Format level 1 cannot store users, so a cluster at level
- * 1 is upgraded to level 2. It is not upgraded further, because levels above 2 cannot be
- * rolled back. */
 static int send_add(const struct options *o, struct remote *remote, struct added *added)
 {
-    const uint64_t until_ms = clock_now_ms() + MEET_MS;
     struct ask a;
-    int code;
 
     ask_add(&a, o);
-    while ((code = ask_send(&a, remote, on_added, added)) == ERR_NOT_ALL_READY) {
-        code = ask_level_up(o, remote);
-        if (code != 0 && (code != ERR_NOT_ALL_READY || clock_now_ms() >= until_ms)) break;
-        if (code != 0) usleep(LOOK_US);
-    }
+    const int code = ask_send(&a, remote, on_added, added);
+
     ask_fini(&a);
     return code;
 }

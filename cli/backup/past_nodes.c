@@ -79,12 +79,11 @@ void past_nodes_init(struct past_nodes *p, struct past_state *state)
 
     *p = (struct past_nodes){ .state = state };
     tree_walk_init(&p->walk, v, state->top, BYTES_LIT(""));
-    legacy_acls_init(&p->acls, v->seed);
-    legacy_acls_refresh(&p->acls, v, state->machine.zxid);
+    legacy_acls_init(&p->acls, v);
 }
 
 void past_nodes_fini(struct past_nodes *p)
 {
     tree_walk_fini(&p->walk);
-    legacy_acls_clear(&p->acls);
+    legacy_acls_fini(&p->acls);
 }

@@ -20,7 +20,6 @@
 #include "cli/common/report.h"
 #include "cli/import_export/import_apply.h"
 #include "core/base/errors.h"
-#include "core/base/level.h"
 #include "core/base/os_file.h"
 #include "core/tree/id_sequence.h"
 #include "core/tree/path.h"
@@ -182,14 +181,6 @@ static int expect_top(struct subtree_restore *r)
 
 /* --- the plan --- */
 
-static void on_status(void *ctx, const msgpack_object *result)
-{
-    struct import_apply *a = ctx;
-
-    a->detail = field_uint(result, "level") >= LEVEL_0_3 ? IMPORT_HISTORY : IMPORT_DATA;
-}
-
-/* The format level is read after the nodes, because the server has caught up by then. */
 static int make_plan(struct subtree_restore *r)
 {
     struct past_nodes nodes;
@@ -204,7 +195,7 @@ static int make_plan(struct subtree_restore *r)
                                     .next = past_nodes_next,
                                     .ctx = &nodes };
     code = import_plan_make(&r->plan, &remote);
-    if (code == 0) code = ask_plain(r->o, &remote, METHOD_STATUS, on_status, &r->apply);
+    r->apply.detail = IMPORT_HISTORY;
     past_nodes_fini(&nodes);
     remote_close(&remote);
     if (code != 0) return ask_fail(r->o, code, remote.message);
@@ -298,7 +289,7 @@ static void note_exceptions(const struct subtree_restore *r)
                "9999999999");
     note_count(r, n->unread_acls,
                "nodes whose ZooKeeper ACL may differ, but cannot be read without the "
-               "`admin` permission or from release 0.2.0");
+               "`admin` permission");
     note_count(r, n->expired, "nodes that are not restored, because their TTL has run out");
     note_count(r, n->occupied,
                "nodes that cannot be restored while an ephemeral node is in their place");
@@ -405,12 +396,8 @@ static int judge_result(const struct subtree_restore *r)
         report_note(
             r->o->command,
             "the created nodes have version 0 and new timestamps, because restoring those "
-            "needs the `admin` permission on the subtree and format level 3");
+            "needs the `admin` permission on the subtree");
     }
-    note_count(
-        r, a->counters_lost,
-        "sequence counters that are too low until you run `tidelock upgrade finish` and "
-        "repeat this command");
     if (a->skipped > 0) {
         report_note(
             r->o->command,
@@ -419,7 +406,7 @@ static int judge_result(const struct subtree_restore *r)
                                                  : (int) report_exit_of(a->first_rejection);
     }
     if (r->plan.counts.occupied + r->plan.counts.endangered > 0) return CLI_CONFLICT;
-    const uint64_t too_low = a->counters_lost + r->plan.counts.capped;
+    const uint64_t too_low = r->plan.counts.capped;
 
     return too_low > 0 && a->has_numbered_names ? CLI_FAILED : CLI_OK;
 }

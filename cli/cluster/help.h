@@ -13,22 +13,16 @@
 
 #define UPGRADE_FINISH_HELP                                                                 \
     "Raises the cluster's data format level to the newest level that all members\n"         \
-    "support. Save a backup first: an upgrade to level 3 cannot be rolled back, and\n"      \
-    "older versions of tidelockd cannot start on level 3 data.\n"                           \
+    "support. Save a backup first: the level cannot be lowered again, and versions of\n"    \
+    "tidelockd that do not support it cannot start on the data.\n"                          \
     "\n"                                                                                    \
     "The command fails with exit status 5 if a member is unreachable or runs an older\n"    \
     "version. If the level is already the newest, it does nothing and succeeds.\n"
 
 #define UPGRADE_ROLLBACK_HELP                                                               \
     "If you have not run `tidelock upgrade finish` yet, you do not need this command.\n"    \
-    "Just reinstall the previous version, one server at a time.\n"                          \
-    "\n"                                                                                    \
-    "To return to version 0.1.0 from data format level 2:\n"                                \
-    "  1. Run this command. It sets level 1, which does not support user accounts.\n"       \
-    "  2. Wait until `tidelock upgrade status` shows that every server stores level 1.\n"   \
-    "  3. Install version 0.1.0.\n"                                                         \
-    "\n"                                                                                    \
-    "A cluster at level 3 cannot be rolled back.\n"
+    "Just reinstall the previous version, one server at a time. The format level\n"         \
+    "cannot be lowered, so the command always fails and says what to do instead.\n"
 
 #define TRANSFER_HELP                                                                       \
     "Transfers leadership to the server given with --node, or by default to any\n"          \

@@ -13,7 +13,6 @@
 #include "cli/common/probe.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
-#include "core/base/level.h"
 
 enum {
     LOOK_US = 50000,
@@ -222,19 +221,14 @@ static int request_level(const struct options *o, uint32_t level, uint64_t until
                  "server %u runs an older version; upgrade that "
                  "server first",
                  probes[at].node);
-        if (probes[at].level_newest >= level && probes[at].level_newest > LEVEL_FIRST)
+        if (probes[at].level_newest >= level)
             code = ask_leader(o, &servers.at[at], level, message, sizeof message);
         if (code == 0) return CLI_OK;
         /* A new leader reports not_all_ready until every member has responded to it. */
         const bool retry = code == ERR_UNREACHABLE || code == ERR_STOPPING ||
                            code == ERR_NO_QUORUM ||
                            (code == ERR_NOT_ALL_READY && all_support(level));
-        const char *cause = strstr(message, "format level");
 
-        if (code == ERR_BAD_PARAMS && cause != NULL && level == LEVEL_FIRST) {
-            report_note(o->command, "%s: %s", error_name(code), cause);
-            return (int) report_exit_of(code);
-        }
         if (!retry || clock_now_ms() >= until_ms)
             return report_error(o->command, code, message);
         usleep(LOOK_US);
@@ -280,15 +274,12 @@ int command_upgrade_finish(const struct options *o)
     return print_after_change(o);
 }
 
-/* Rolls back to level 1. The leader refuses if the current level is above
- * LEVEL_REVERSIBLE_MAX. */
 int command_upgrade_rollback(const struct options *o)
 {
-    const uint64_t until_ms = clock_now_ms() + o->timeout_ms;
-    int status = find_cluster(o, until_ms);
-
-    if (status != CLI_OK) return status;
-    if (look().level == LEVEL_FIRST) return print(o);
-    status = request_level(o, LEVEL_FIRST, until_ms);
-    return status == CLI_OK ? print_after_change(o) : status;
+    report_note(
+        o->command,
+        "bad_params: the format level cannot be rolled back. A version that supports "
+        "the level in `tidelock upgrade status` can simply be reinstalled. To run an "
+        "older one, restore a backup that it has written");
+    return (int) report_exit_of(ERR_BAD_PARAMS);
 }

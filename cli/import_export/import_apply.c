@@ -294,9 +294,6 @@ static void count_done(struct import_apply *a, const struct import_change *chang
         }
         a->done.deleted += c->kind == IMPORT_DELETE;
         a->has_numbered_names |= creates && path_sequence_number(c->node.path, &number);
-        a->counters_lost += a->detail == IMPORT_DATA &&
-                            (creates || c->kind == IMPORT_COUNTER) &&
-                            c->node.sequence > c->node.children;
     }
 }
 

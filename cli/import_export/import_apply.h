@@ -17,7 +17,7 @@ enum { IMPORT_BATCH_CHANGES = 500 };
 /* What the cluster lets this user write besides data. A denial lowers it to IMPORT_COUNTERS. */
 enum import_detail {
     IMPORT_HISTORY,  /* versions and times, which need the permission `admin` */
-    IMPORT_COUNTERS, /* sequence counters, which need format level 3 */
+    IMPORT_COUNTERS, /* sequence counters */
     IMPORT_DATA,
 };
 
@@ -34,7 +34,6 @@ struct import_apply { /* zeroed, except for the first three members */
     /* Outputs of a restore: */
     struct import_counts done;  /* only `created`, `changed` and `deleted` */
     uint64_t skipped, rejected; /* changes; the skipped ones include the rejected ones */
-    uint64_t counters_lost;     /* because of IMPORT_DATA */
     bool has_numbered_names;    /* a node with a sequence number was created */
     int first_rejection;
 };

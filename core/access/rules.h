@@ -48,9 +48,6 @@ struct rules_source {
     /* Whether this recipe or function (recipe_words.h) exists. If NULL, every name is
      * accepted. */
     bool (*is_recipe)(void *ctx, struct bytes name);
-    /* True if the cluster may have older servers, which ignore `own` rules and function
-     * names. */
-    bool before_level_3;
     /* Gets the text of another user's rules, which is valid until the next call. Returns
      * false if there is no such user. */
     bool (*text_of)(void *ctx, struct bytes user, struct bytes *text);

@@ -33,14 +33,10 @@ static void tell(const struct rule_reader *reader, struct buf *why, const char *
     buf_put_bytes_raw(why, bytes_str(line));
 }
 
-static const char LEVEL_TOO_LOW[] =
-    "requires format level 3: run `tidelock upgrade finish`";
-
-static bool own_read(const struct rule_reader *reader, const struct rules_source *source,
-                     struct line *l, struct buf *why)
+static bool own_read(const struct rule_reader *reader, struct line *l, struct buf *why)
 {
     struct bytes names = l->owns, name = BYTES_LIT("own");
-    const char *wrong = source->before_level_3 ? LEVEL_TOO_LOW : NULL;
+    const char *wrong = NULL;
 
     if (l->denies) {
         wrong =
@@ -87,7 +83,7 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
     struct bytes words = reader->rule.words, word;
 
     l->owns = own_names(words);
-    if (l->owns.ptr != NULL) return own_read(reader, source, l, why);
+    if (l->owns.ptr != NULL) return own_read(reader, l, why);
     while (rule_word(&words, &word)) {
         const enum permission right = right_of(word);
         const bool known =
@@ -113,10 +109,6 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
         }
         if (!known && !is_cluster) {
             tell(reader, why, unknown_word(word), word);
-            return false;
-        }
-        if (source->before_level_3 && names_function(word)) {
-            tell(reader, why, LEVEL_TOO_LOW, word);
             return false;
         }
         const uint64_t bit = right != 0 ? (uint64_t) right : recipe_word(r, word);

@@ -1,30 +1,18 @@
 /* level.h -- the format level: one version number for every format that servers store or
  * send to each other.
  *
- * The cluster's level is part of its state (core/machine/format_version.h), and every server writes
- * the formats of that level. A build reads and writes all levels from LEVEL_OLDEST to
- * LEVEL_NEWEST, so servers of different releases work together. A new cluster starts at the
- * newest level that all its initial members support. An existing cluster changes its level
- * only on request. core/FORMATS.md lists what each level changed.
+ * The cluster's level is part of its state (core/machine/format_version.h). A build opens and
+ * applies the data of every level up to LEVEL_NEWEST, but writes and serves only from
+ * LEVEL_SERVED on. A leader that finds older data migrates it first (core/replica/levels.c).
+ * core/FORMATS.md lists what each level changed.
  *
- * Level 1 is what the first release writes. That release predates levels, so a cluster at
- * level 1 stores no level number. Its state is byte for byte what the first release would
- * write. */
+ * The first release predates levels, so a state at level 1 stores no level number. */
 #ifndef CORE_BASE_LEVEL_H
 #define CORE_BASE_LEVEL_H
 
-#include <assert.h>
+enum { LEVEL_FIRST = 1, LEVEL_SERVED = 3, LEVEL_NEWEST = 3 };
 
-enum { LEVEL_FIRST = 1, LEVEL_OLDEST = 1, LEVEL_NEWEST = 3 };
-
-/* The level that each release introduced. Code that writes a newer format compares the
- * cluster's level with one of these. */
-enum { LEVEL_0_2 = 2, LEVEL_0_3 = 3 };
-
-/* The highest level from which a cluster can roll back. Higher levels store entries that
- * older releases would neither update nor delete. */
-enum { LEVEL_REVERSIBLE_MAX = LEVEL_0_2 };
-
-static_assert(LEVEL_OLDEST == LEVEL_FIRST, "a build opens the data of every release");
+/* The level that release 0.3.0 introduced, for the code that decodes and applies stored data. */
+enum { LEVEL_0_3 = 3 };
 
 #endif

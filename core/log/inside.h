@@ -79,9 +79,7 @@ struct log {
     uint32_t serial_first;         /* of segments[0]; the others count on from it */
     struct log_segment *retired;   /* trimmed, oldest first, to be recycled */
     bool stopping;
-    bool parts;               /* a new segment is to be begun */
     bool recycling;           /* a retired one is being */
-    uint32_t serial_parted;   /* of the last segment before the one that was begun so */
 
     /* The writer's. */
     struct log_tail tail;

@@ -305,37 +305,9 @@ uint64_t log_slot_within(struct log *l, uint64_t bytes)
     return slot;
 }
 
-/* The record is the log's own: without it the last slot would seem to be open until the next
- * one is voted for, and its segment would have to stay. */
-void log_part(struct log *l, uint64_t chosen)
-{
-    const struct log_record standing = { .kind = LOG_PROMISE,
-                                         .promised = l->promised,
-                                         .chosen = chosen };
-
-    append(l, &standing);
-    pthread_mutex_lock(&l->lock);
-    l->parts = true;
-    pthread_cond_signal(&l->wake);
-    pthread_mutex_unlock(&l->lock);
-}
-
-bool log_parted(struct log *l)
-{
-    pthread_mutex_lock(&l->lock);
-    const bool parted = !l->parts && !l->recycling && l->serial_first > l->serial_parted &&
-                        (l->retired == NULL || !l->retired->damaged);
-    pthread_mutex_unlock(&l->lock);
-    return parted;
-}
-
 uint64_t log_slot_damaged(struct log *l)
 {
     uint64_t slot = 0;
-
-    pthread_mutex_lock(&l->lock);
-    if (l->serial_parted > l->serial_damaged) l->serial_damaged = l->serial_parted;
-    pthread_mutex_unlock(&l->lock);
 
     if (l->serial_damaged < l->serial_first) return 0;
     pthread_mutex_lock(&l->lock);

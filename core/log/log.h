@@ -89,12 +89,6 @@ uint64_t log_slot_within(struct log *l, uint64_t bytes);
  * 0: there is nothing of it. */
 uint64_t log_slot_damaged(struct log *l);
 
-/* All that was appended before is to leave the disk, whatever else is kept: a new segment is
- * begun, and the ones before it go as damaged ones do (log_slot_damaged()). Every slot up to
- * `chosen` is chosen, as a record that is appended now would say. */
-void log_part(struct log *l, uint64_t chosen);
-bool log_parted(struct log *l); /* it has left */
-
 /* There is no room for the next segment: what makes the state larger should be refused. The rest
  * goes on in the segment in use ... */
 bool log_full(const struct log *l);

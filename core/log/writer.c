@@ -139,29 +139,7 @@ static void write_idle_mark(struct log *l)
     if (l->mark_delay_ms > LOG_MARK_MS_MAX) l->mark_delay_ms = LOG_MARK_MS_MAX;
 }
 
-/* What is written from now on stands in another file than all before it: log_part(). */
-static void part(struct log *l)
-{
-    const uint32_t serial = l->tail.serial;
-
-    log_spare_lock(l);
-    const int err = log_tail_begin_segment(l);
-
-    if (err != 0 && err != ERR_DISK_FULL)
-        log_stop_process(l, "cannot create a log segment file", err);
-    log_spare_unlock(l);
-    if (err == ERR_DISK_FULL) {
-        (void)wait_while_nearly_full(l); /* then it is tried again */
-        return;
-    }
-    l->tail.marked = false;
-    pthread_mutex_lock(&l->lock);
-    l->parts = false;
-    l->serial_parted = serial;
-    pthread_mutex_unlock(&l->lock);
-}
-
-enum work { WORK_GROUP = 1, WORK_MARK, WORK_PART, WORK_STOP };
+enum work { WORK_GROUP = 1, WORK_MARK, WORK_STOP };
 
 static void take_group(struct log *l, struct log_queue *group)
 {
@@ -180,7 +158,6 @@ static void take_group(struct log *l, struct log_queue *group)
 static enum work next_work(struct log *l, struct log_queue *group)
 {
     for (;;) {
-        if (l->parts && atomic_load(&l->spare_ready)) return WORK_PART;
         if (l->submitted.first != NULL) {
             take_group(l, group);
             return WORK_GROUP;
@@ -223,9 +200,6 @@ void *log_writer_run(void *arg)
             break;
         case WORK_MARK:
             write_idle_mark(l);
-            break;
-        case WORK_PART:
-            part(l);
             break;
         case WORK_STOP:
             finish(l);

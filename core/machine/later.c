@@ -135,12 +135,6 @@ static int admit(struct tx *t, struct bytes recipe, const struct later *l)
 {
     buf_clear(&t->why);
     if (t->read_only) return ERR_READ_ONLY;
-    if (t->level < LEVEL_0_3) {
-        buf_put_text(
-            &t->why,
-            "one-shot timers require format level 3: run `tidelock upgrade finish`");
-        return ERR_NOT_ALL_READY;
-    }
     if (l->args.len > LATER_ARGS_BYTES_MAX) {
         buf_printf(&t->why,
                    "a timer's arguments are limited to %d bytes: store the data in a node "

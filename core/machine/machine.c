@@ -7,6 +7,7 @@
 #include "core/machine/result.h"
 #include "core/machine/roster.h"
 #include "core/session/session.h"
+#include "core/tree/legacy_acls.h"
 #include "core/tree/path.h"
 #include "core/tree/tree.h"
 
@@ -75,6 +76,12 @@ static int read_place(struct machine *m, struct bytes cell)
     return 0;
 }
 
+static void check_formats(struct machine *m)
+{
+    m->needs_migration = m->zxid > 0 && (m->level.number < LEVEL_SERVED ||
+                                         legacy_acls_remain(&m->applied->view));
+}
+
 int machine_init(struct machine *m, struct kv_overlay *applied)
 {
     struct bytes cell;
@@ -86,7 +93,12 @@ int machine_init(struct machine *m, struct kv_overlay *applied)
     applied->indexes_quotas = applied->pauses = true;
     const int code = format_version_read(&applied->view, &m->level);
     if (code != 0) return code;
-    if (kv_get(&applied->view, applied_key, &cell)) return read_place(m, cell);
+    if (kv_get(&applied->view, applied_key, &cell)) {
+        const int damaged = read_place(m, cell);
+
+        if (damaged == 0) check_formats(m);
+        return damaged;
+    }
 
     applied->digest = 0;
     applied->digesting = true;
@@ -308,6 +320,8 @@ static void apply_batch(struct machine *m, struct batch *b, machine_txn_fn each,
     }
     m->applied->digesting = false;
     m->zxid += b->count;
+    if (m->level.number < LEVEL_SERVED || m->needs_migration || m->tally.internal_zxid >= b->zxid_first)
+        check_formats(m);
     m->time_ms = b->time_ms;
     m->clock_ms = b->clock_ms;
     service_clock_tell(&m->clock);

@@ -42,6 +42,8 @@ struct machine {
     uint64_t clock_ms;
     struct service_clock clock; /* what passed since; the caller steps it */
     struct format_version level; /* that the state stands at */
+    /* The state has older formats, and must not be served: core/replica/levels.c. */
+    bool needs_migration;
     struct tree_tally tally;
     uint64_t digests[MACHINE_DIGESTS]; /* of slot s at s % MACHINE_DIGESTS */
     uint64_t digests_first;            /* none is known below: what the state was loaded at */

@@ -95,7 +95,6 @@ const struct mirror_subtrees *holders_subtrees(struct mirror_holders *h)
 {
     const uint64_t fingerprint = h->subtrees.fingerprint;
 
-    if (h->machine->level.number < LEVEL_0_3) return &h->subtrees;
     if (h->loaded && h->loaded_zxid == h->machine->tally.internal_zxid) return &h->subtrees;
     mirror_subtrees_load(&h->subtrees, &h->machine->applied->view);
     h->loaded = true;

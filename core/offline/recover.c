@@ -405,7 +405,7 @@ static void tell(const struct recovery *r, struct buf *say)
              "again: check `tidelock user list`\n"
              "%s"
              "start this server. Then, on each other server, remove the settings `id`, "
-             "`members` and `bootstrap` (or `found-or-join`), set `join` to this server's "
+             "`members` and `bootstrap`, set `join` to this server's "
              "client address, run `tidelockd set-aside`, and start that "
              "server\n" RECOVER_ONE_MACHINE,
              (unsigned) r->config.id, stamp,

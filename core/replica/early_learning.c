@@ -12,7 +12,6 @@ static bool serves_leased_reads(const struct replica *r)
 nodes_set early_learning_allowed(const struct replica *r)
 {
     if (paxos_leader(r->paxos) != r->self) return 0;
-    if (levels_in_effect(r) < LEVEL_0_3) return 0;
     /* Reads must keep working while writes cannot be stored. */
     if (full_nodes(r) != 0 || replica_sending(r) != 0) return 0;
     if (serves_leased_reads(r)) return 0;

@@ -106,7 +106,7 @@ static void install(struct replica *r, uint64_t slot)
     const bool is_newer = slot > paxos_chosen(r->paxos);
     int code;
 
-    levels_use(r, slot, r->snapshots.level);
+    levels_use(r, r->snapshots.level);
     if (r->stopped) return;
     snapshots_installed(&r->snapshots);
     r->placements.installed_ms = r->time.now_ms;

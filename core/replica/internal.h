@@ -198,9 +198,8 @@ struct membership {
 /* --- levels --- */
 
 struct levels {
-    uint32_t newest; /* that this program speaks */
+    bool migrates;   /* this leader has more steps of a migration to run */
     uint32_t used;   /* the highest of anything in the log or the state here */
-    uint64_t slots[LEVEL_NEWEST + 1]; /* by level: the last slot that uses it; 0 = none */
     uint32_t speaks[NODES_MAX]; /* by id - 1: the newest that it said; 0 = nothing yet */
 };
 
@@ -275,13 +274,13 @@ void membership_tick(struct replica *r);          /* leader */
 void membership_check(const struct replica *r);
 
 void levels_init(struct replica *r);
-void levels_use(struct replica *r, uint64_t slot, uint32_t level); /* before it is stored or sent */
-void levels_use_batch(struct replica *r, uint64_t slot, const struct proposal *p);
+void levels_use(struct replica *r, uint32_t level); /* before it is stored or sent */
+void levels_use_batch(struct replica *r, const struct proposal *p);
 bool levels_is_deaf(const struct replica *r, uint32_t id);
 nodes_set levels_deaf(const struct replica *r);
-uint32_t levels_in_effect(const struct replica *r); /* every peer that is heard supports it */
-struct format_version levels_initial(const struct replica *r); /* of a new cluster */
-nodes_set levels_speakers(const struct replica *r, uint32_t level); /* peers that support it */
+/* The level that the first batch of this leader sets, if the state is new or too old. */
+struct format_version levels_initial(const struct replica *r);
+void levels_migrate(struct replica *r); /* in each turn, on every server */
 void levels_turn(struct replica *r); /* leader */
 
 nodes_set full_nodes(const struct replica *r); /* full or nearly full, as far as known */

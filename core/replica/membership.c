@@ -42,9 +42,9 @@ void membership_tell_paxos(struct replica *r)
 
 void replica_found(struct replica *r, const struct roster *founders, uint64_t founding)
 {
-    if (r->membership.stated) return;
-    r->config.founders = *founders;
     r->config.founding = founding;
+    if (r->membership.stated || founders->number == 0) return;
+    r->config.founders = *founders;
     membership_init(r);
     membership_tell_paxos(r);
 }

@@ -110,8 +110,7 @@ static void announce(struct replica *r)
     if (own->lead_priority == 0 && own->zone[0] == '\0' && !p->transfers_manually) return;
     buf_clear(&r->frame);
     frame_encode(&r->frame, &f);
-    replica_send(r, members_all(paxos_members(r->paxos)) & levels_speakers(r, LEVEL_0_3),
-                 0);
+    replica_send(r, members_all(paxos_members(r->paxos)) & ~node_bit(r->self), 0);
 }
 
 void placement_frame_came(struct replica *r, uint32_t from, const struct frame *f)

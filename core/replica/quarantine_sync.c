@@ -14,7 +14,7 @@ static void send_entry(struct replica *r, nodes_set to, uint64_t fingerprint,
 
     buf_clear(&r->frame);
     frame_encode(&r->frame, &f);
-    replica_send(r, to & levels_speakers(r, LEVEL_0_3), 0);
+    replica_send(r, to & ~node_bit(r->self), 0);
 }
 
 struct quarantine *replica_quarantine(struct replica *r)

@@ -146,11 +146,9 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
     for (uint32_t i = 0; i < g->count; i++) {
         if (g->reads[i].session != 0) frame_put_session(&r->frame, g->reads[i].session);
     }
-    if (levels_in_effect(r) >= LEVEL_0_3) {
-        frame_put_promise(&r->frame, paxos_promised(r->paxos));
-        if (g->leases.subtrees != 0 && !g->is_early) {
-            frame_put_lease_request(&r->frame, g->leases.subtrees, g->leases.fingerprint);
-        }
+    frame_put_promise(&r->frame, paxos_promised(r->paxos));
+    if (g->leases.subtrees != 0 && !g->is_early) {
+        frame_put_lease_request(&r->frame, g->leases.subtrees, g->leases.fingerprint);
     }
     replica_send(r, node_bit(leader), 0);
 }
@@ -169,7 +167,7 @@ static bool may_release(const struct replica *r, const struct read_group *g)
 {
     const struct run *run = &r->machine.run;
 
-    if (!g->confirmed || g->index > run->slot) return false;
+    if (!g->confirmed || g->index > run->slot || r->machine.needs_migration) return false;
     return (run->valid && ballot_cmp(run->reign, g->asked) == 0) || !has_renewals(g);
 }
 

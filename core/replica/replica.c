@@ -43,7 +43,7 @@ static void apply(struct replica *r, uint64_t slot, const struct proposal *p)
 
     if (r->stopped) return;
     CHECK(slot == machine_slot(&r->machine) + 1); /* M1 */
-    levels_use_batch(r, slot, p);
+    levels_use_batch(r, p);
     if (r->stopped) return;
     if (machine_apply(&r->machine, p, txn_applied, r, &counted) != 0) {
         replica_stop(r, slot,
@@ -68,18 +68,19 @@ static void leadership_lost(struct replica *r)
     reads_leader_lost(r);
 }
 
-/* The very first reign also says who founded the cluster. */
+/* The very first reign also says who founded the cluster. One that finds an old level raises it. */
 static void take_opening(struct replica *r)
 {
     uint32_t origins;
 
-    if (r->membership.stated) {
+    if (r->membership.stated && r->machine.level.number >= LEVEL_SERVED) {
         resolver_take_opening(r->resolver, resolver_now(r), &r->batch);
         return;
     }
     const struct format_version level = levels_initial(r);
 
-    resolver_found(r->resolver, &r->config.founders, &level, resolver_now(r));
+    resolver_found(r->resolver, r->membership.stated ? NULL : &r->config.founders, &level,
+                   resolver_now(r));
     CHECK(resolver_take(r->resolver, &r->batch, &origins));
 }
 
@@ -151,7 +152,7 @@ void replica_step(struct replica *r, const struct paxos_input *in)
     links_before_step(r, &timed);
     paxos_step(r->paxos, &timed, &r->out);
     for (uint32_t i = 0; i < r->out.writes_count; i++) {
-        levels_use_batch(r, r->out.writes[i].vote.slot, &r->out.writes[i].vote.proposal);
+        levels_use_batch(r, &r->out.writes[i].vote.proposal);
         if (r->stopped) return;
         r->io.write(r->io.ctx, &r->out.writes[i]);
     }
@@ -234,7 +235,8 @@ static bool has_quorum(const struct replica *r)
 /* Who hands over leaves all that is new to its successor. */
 static bool resolves(const struct replica *r)
 {
-    return replica_serving(r) == r->self && !paxos_transferring(r->paxos);
+    return replica_serving(r) == r->self && !paxos_transferring(r->paxos) &&
+           !r->machine.needs_migration;
 }
 
 /* What is due has a share of its own: requests alone may use up every turn. But it must not
@@ -465,6 +467,7 @@ void replica_turn(struct replica *r, struct replica_time time)
     mirror_leases_turn(r);
     writes_turn_begin(r);
     writes_turn(r);
+    levels_migrate(r);
     if (resolves(r)) {
         resolver_turn(r->resolver);
         levels_turn(r);
@@ -489,7 +492,7 @@ bool replica_again(const struct replica *r)
 {
     if (r->stopped) return false;
     if (snapshots_again(&r->snapshots) || catch_up_again(r)) return true;
-    if (paxos_can_advance(r->paxos)) return true;
+    if (paxos_can_advance(r->paxos) || r->levels.migrates) return true;
     return resolves(r) && (resolver_is_tired(r->resolver) || writes_again(r) ||
                            resolver_prefetch_subtrees(r->resolver));
 }
@@ -615,7 +618,7 @@ struct replica *replica_new(const struct replica_config *config,
                        "database is damaged or was written by another version of Tidelock");
         goto fail;
     }
-    levels_use(r, 0, r->machine.level.number);
+    levels_use(r, r->machine.level.number);
     replica_recall(r, restored->chosen);
     if (replay(r, restored->chosen, why, why_size) != 0) goto fail;
 
@@ -633,7 +636,6 @@ struct replica *replica_new(const struct replica_config *config,
         if (restored->votes[i].slot > chosen) paxos_restore(r->paxos, &restored->votes[i]);
     }
     make_claim(r, restored);
-    levels_use(r, r->claim.slot, r->levels.used); /* any slot in the log may have that level */
     return r;
 fail:
     replica_free(r);
@@ -682,7 +684,7 @@ struct replica_status replica_status(const struct replica *r)
         .ready = placement_is_ready(r),
         .placements = r->placements.of,
         .level = r->machine.level,
-        .level_newest = r->levels.newest,
+        .level_newest = LEVEL_NEWEST,
         .level_used = r->levels.used,
     };
 }

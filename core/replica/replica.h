@@ -115,9 +115,8 @@ struct replica_config {
     struct paxos_config paxos;
     struct roster founders; /* what the cluster was founded with, number 1; number 0 for a
                                server that joined later and learns it. See replica_found() */
-    uint64_t founding;      /* the cluster ID that a new cluster stores with its level */
+    uint64_t founding;      /* the cluster ID, for a state that has none */
     uint64_t incarnation;   /* of this server */
-    uint32_t level_newest;  /* that it speaks; 0 = LEVEL_NEWEST */
     uint32_t level_used;    /* by the log and the state: what io.level said last; 0 = the first */
     struct placement placement;
     struct replica_io io;
@@ -179,16 +178,8 @@ bool replica_meets(struct replica *r, struct replica_peer peer,
                    const struct witness_claim *claim);
 
 /* `node` connects, and its program speaks the levels up to `newest` (0: it does not say). False
- * when it could not read what this server stores by now: then it is not heard, either. */
+ * when it is too old for this server or for what it stores: then it is not heard, either. */
 bool replica_speaks(struct replica *r, uint32_t node, uint32_t newest);
-/* True while the cluster is new and an initial member has not reported its newest level. If
- * this replica became the first leader now, the cluster would start at level 1. */
-bool replica_awaits_levels(const struct replica *r);
-/* The last slot whose place in the log or the state may be of a higher level than the one in
- * force; 0 = there is none. Once the state at rest is at it, and the log holds nothing of it and
- * before it, older programs may open them again, and are heard. */
-uint64_t replica_level_slot(const struct replica *r);
-void replica_level_settle(struct replica *r);
 /* What io.stop says when the cluster stands at a level that this program does not speak. */
 #define REPLICA_OTHER_LEVEL                                                                  \
     "this binary does not support the cluster's format level: install the version that " \

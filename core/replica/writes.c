@@ -482,7 +482,7 @@ void writes_turn(struct replica *r)
     if (leader == 0) return;
     if (ballot_cmp(r->writes.reign, paxos_ballot(r->paxos)) != 0) reign_enter(r);
     if (leader == r->self) return; /* writes_resolve() takes them */
-    if (!holds_new(r)) forward(r, leader);
+    if (!holds_new(r) && !r->machine.needs_migration) forward(r, leader);
 }
 
 void writes_next_came(struct replica *r, uint32_t from, const struct frame *f)

@@ -4,17 +4,17 @@
 #include "core/resolver/inside.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_acl.h"
-#include "core/tree/tx_meter.h"
 
 #define RECORDS BYTES_LIT(STORED_ACL_ROOT)
 
-enum { STEP_BYTES_AIM = 256 << 10 };
+enum { STEP_NODES = 500, STEP_BYTES_AIM = 256 << 10 };
 
 static const struct asker nobody = { 0 };
 
 void acl_upgrade_clear(struct acl_upgrade *u)
 {
     buf_fini(&u->cursor);
+    if (u->phase != ACL_UPGRADE_IDLE) legacy_acls_fini(&u->records);
     *u = (struct acl_upgrade){ 0 };
 }
 
@@ -27,7 +27,7 @@ static void delete_if_empty(struct tx *t, struct bytes path)
     }
 }
 
-/* Only servers of release 0.2.0 need the marker, and none of them is left. */
+/* Only servers of release 0.2.0 needed the marker. */
 void acl_upgrade_begin(struct resolver *r)
 {
     delete_if_empty(&r->tx, BYTES_LIT(STORED_ACL_MARKER));
@@ -39,76 +39,68 @@ static void enter(struct acl_upgrade *u, enum acl_upgrade_phase phase)
     buf_clear(&u->cursor);
 }
 
-static void visit_next(struct tx *t, struct acl_upgrade *u, struct buf *path)
+/* Returns the size of the node. */
+static size_t visit_next(struct tx *t, struct acl_upgrade *u, struct buf *path)
 {
     struct node n;
 
     if (!kv_next(&t->over.view, BYTES_LIT("n"), &u->cursor)) {
         enter(u, ACL_UPGRADE_DELETING);
-        return;
+        return 0;
     }
     node_key_path(path, buf_bytes(&u->cursor));
     CHECK(node_find(&t->over.view, buf_bytes(path), &n));
-    tx_charge(t, cost_of_load(&n));
-    const struct node_acl acl = tx_acl_of(t, buf_bytes(path), &n);
+    const struct node_acl acl = legacy_acls_resolve(&u->records, buf_bytes(path), &n);
 
-    if (acl.version == n.aversion && bytes_equal(acl.list, n.acl)) return;
-    CHECK(tx_append_acl(t, buf_bytes(path), acl));
+    if (acl.version != n.aversion || !bytes_equal(acl.list, n.acl))
+        tx_append_acl(t, buf_bytes(path), acl);
+    return n.data.len + acl.list.len + path->len;
 }
 
-static void delete_next(struct tx *t, struct acl_upgrade *u, struct buf *path)
+/* A user's nodes below a record stay, and so does the emptied record. Returns its size. */
+static size_t delete_next(struct tx *t, struct acl_upgrade *u, struct buf *path)
 {
     struct node record;
 
     if (!node_child_next(&t->over.view, RECORDS, buf_bytes(&u->cursor), KV_FORWARD,
                          &u->cursor)) {
         delete_if_empty(t, RECORDS);
-        enter(u, ACL_UPGRADE_IDLE);
-        return;
+        acl_upgrade_clear(u);
+        return 0;
     }
     path_join(path, RECORDS, buf_bytes(&u->cursor));
     CHECK(node_find(&t->over.view, buf_bytes(path), &record));
-    if (record.czxid <= u->zxid) delete_if_empty(t, buf_bytes(path)); /* U1 */
-}
-
-/* The importer of release 0.2.0 adds records at any level. */
-static bool start_pass(struct resolver *r, struct acl_upgrade *u)
-{
-    struct node root;
-
-    if (!node_find(&r->pending.view, RECORDS, &root)) return false;
-    if (root.czxid == u->root_czxid && root.created == u->root_created) return false;
-    u->zxid = r->zxid;
-    u->root_czxid = root.czxid;
-    u->root_created = root.created;
-    enter(u, ACL_UPGRADE_VISITING);
-    return true;
+    tx_append(t, &(struct op){ .kind = record.children == 0 ? OP_DELETE : OP_SET,
+                               .path = buf_bytes(path),
+                               .data = BYTES_LIT("") });
+    return record.data.len + path->len;
 }
 
 static void step(struct resolver *r, struct acl_upgrade *u)
 {
     const enum acl_upgrade_phase phase = u->phase;
     struct buf path = { 0 };
+    size_t bytes = 0;
 
     txn_begin(r, 0, UINT32_MAX);
-    for (unsigned i = 0; i < STEP_NODES_MAX && u->phase == phase; i++) {
-        (phase == ACL_UPGRADE_VISITING ? visit_next : delete_next)(&r->tx, u, &path);
-        r->work++;
-        if (r->tx.ops.len >= STEP_BYTES_AIM || tx_step_is_full(&r->tx)) break;
-    }
+    for (int i = 0; i < STEP_NODES && bytes < STEP_BYTES_AIM && u->phase == phase; i++)
+        bytes +=
+            (phase == ACL_UPGRADE_VISITING ? visit_next : delete_next)(&r->tx, u, &path);
     buf_fini(&path);
     if (r->tx.ops.len > 0 && txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 }) != 0)
         acl_upgrade_clear(u); /* U1 */
 }
 
-void acl_upgrade_run(struct resolver *r)
+bool resolver_migrate(struct resolver *r, struct resolver_time time)
 {
-    struct guarded_work work = background_work("acl_upgrade", RECORDS);
     struct acl_upgrade *u = r->acl_upgrade;
 
-    if (r->level.number < LEVEL_0_3 || r->full || !resolver_room(r)) return;
-    if (u->phase == ACL_UPGRADE_IDLE && !start_pass(r, u)) return;
-    if (background_enter(r, &work) != 0) return;
+    if (u->phase == ACL_UPGRADE_IDLE) {
+        if (!legacy_acls_remain(&r->pending.view)) return false;
+        legacy_acls_init(&u->records, &r->pending.view);
+        enter(u, ACL_UPGRADE_VISITING);
+    }
+    set_time(r, time);
     step(r, u);
-    (void) background_leave(r, &work);
+    return true;
 }

@@ -137,7 +137,6 @@ static int rules_validate(struct resolver *r, const struct want *w,
 {
     struct rules_write write = { r, w->path, request };
     const struct rules_source source = { .ctx = &write,
-                                         .before_level_3 = r->level_open < LEVEL_0_3,
                                          .is_recipe = is_recipe,
                                          .text_of = metered_text };
 

@@ -225,10 +225,6 @@ static bool is_reserved_name(struct bytes name)
 static const char *change(struct resolver *r, const struct user_ask *u, uint64_t number,
                           int *code)
 {
-    if (r->level_open == LEVEL_FIRST) {
-        *code = ERR_NOT_ALL_READY;
-        return "managing users requires format level 2: run `tidelock upgrade finish`";
-    }
     if (u->action == USER_REMOVE) return delete_user(r, u, code);
     if (!is_reserved_name(u->name)) return add_key(r, u, number, code);
     *code = ERR_BAD_PARAMS;

@@ -76,15 +76,15 @@ void resolver_found(struct resolver *r, const struct roster *founders,
     struct roster roster;
 
     CHECK(r->txns_count == 0);
-    CHECK(roster_read(&r->pending.view, &roster) == 0 && roster.number == 0);
+    CHECK(roster_read(&r->pending.view, &roster) == 0 && (roster.number == 0) == (founders != NULL));
     r->now_ms = time.now_ms;
     r->wall_ms = time.wall_ms;
-    txn_begin(r, 0, 2);
-    roster_put(&r->tx, founders);
+    txn_begin(r, 0, 3);
+    if (founders != NULL) roster_put(&r->tx, founders);
     if (level->number > r->level.number) {
         r->level = *level;
-        r->level_open = level->number;
         format_version_put(&r->tx, level);
+        acl_upgrade_begin(r);
     }
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
 }

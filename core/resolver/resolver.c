@@ -97,9 +97,6 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->quarantine = config->quarantine;
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
     tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
-    legacy_acls_init(&r->legacy_acls, m->applied->view.seed);
-    r->tx.legacy_acls = &r->legacy_acls;
-    r->tx.legacy_view = &r->pending.view;
     permissions_init(&r->permissions, &r->pending.view, config->access);
     r->permissions.denials = config->denials;
     r->shares = config->shares;
@@ -173,7 +170,6 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
     r->clock_from_ms = now_ms;
     r->clock_base_ms = r->clock_ms;
     r->level = r->machine->level;
-    r->level_open = r->level.number;
     r->tally = r->machine->tally;
     r->tally.expires_first = 0;
     renewals_start(r);
@@ -197,7 +193,6 @@ void resolver_stop(struct resolver *r)
     CHECK(r->calls->orphans_count == 0);
     subtree_prefetches_clear(&r->prefetches);
     permissions_forget(&r->permissions);
-    legacy_acls_clear(&r->legacy_acls);
     acl_upgrade_clear(r->acl_upgrade);
     tx_reset(&r->tx);
     bindings_clear(r);
@@ -426,12 +421,11 @@ void resolver_end_requests(struct resolver *r)
     }
 }
 
-/* At the first level no name travels: there a closed server lets nobody but root ask. Later,
- * another server may want no names, which makes no one an administrator here. */
+/* Another server may want no names, which makes no one an administrator here. */
 uint64_t who_asks(const struct resolver *r, const struct request *q)
 {
     if (q->by != PRINCIPAL_UNCHECKED || r->permissions.mode != ACCESS_CLOSED) return q->by;
-    return r->level_open == LEVEL_FIRST ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
+    return PRINCIPAL_ANYBODY;
 }
 
 static int submit(struct resolver *r, const struct resolver_request *request,
@@ -549,7 +543,7 @@ void resolver_stalled(struct resolver *r, uint64_t lost_ms)
 
 static void put_header(struct resolver *r, struct buf *out, uint64_t zxid_first)
 {
-    const struct batch b = { .level = r->level_open,
+    const struct batch b = { .level = r->level.number,
                              .zxid_first = zxid_first,
                              .time_ms = r->time_ms,
                              .clock_ms = r->clock_ms,
@@ -572,7 +566,6 @@ bool resolver_take(struct resolver *r, struct buf *out, uint32_t *origins)
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->batch_cost = 0;
-    r->level_open = r->level.number;
     return true;
 }
 

@@ -95,8 +95,11 @@ struct resolver_peers {
     uint32_t newest;
 };
 void resolver_peers(struct resolver *r, const struct resolver_peers *peers);
-/* On a state that has no roster yet: puts the one that the cluster was founded with, and
- * the format level at which it starts, in one transaction. */
+/* Runs one step of moving old ACL records into their nodes (acl_upgrade.h). Call it in place of
+ * requests and ticks while the machine needs migration. False: there was nothing left to do. */
+bool resolver_migrate(struct resolver *r, struct resolver_time time);
+/* Raises the state to `level` if it is lower. In a state that has no roster yet, the same
+ * transaction puts the one that the cluster was founded with; otherwise `founders` is NULL. */
 void resolver_found(struct resolver *r, const struct roster *founders,
                     const struct format_version *level, struct resolver_time time);
 

@@ -50,11 +50,6 @@ static void expire_with_triggers(struct resolver *r)
     run_unless_paused(r, UNPACED_BYPASSING, nodes_bypass_with_triggers);
 }
 
-static void upgrade_acls(struct resolver *r)
-{
-    run_unless_paused(r, UNPACED_MIGRATIONS, acl_upgrade_run);
-}
-
 static void run_due(struct resolver *r, void (*run)(struct resolver *))
 {
     const bool was_put_off = r->due_put_off;
@@ -99,7 +94,6 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
             run_due(r, kinds[kind].run);
     }
     if (resolver_room(r) && !is_gap) r->first_kind = 0;
-    if (!suspended) run_due(r, upgrade_acls);
     run_put_off(r); /* what they have woken */
     /* A tick with triggers can be long, so clients keep the time until the next regular one. */
     r->has_plain_backlog = !resolver_room(r) && r->runs == runs;
@@ -117,8 +111,7 @@ static bool is_behind(const struct resolver *r)
             !list_empty(&r->calls->cleanups_paused) ||
             !list_empty(&r->calls->cleanups_recalling) ||
             !list_empty(&r->calls->unanswered) || !list_empty(&r->calls->waking) ||
-            !list_empty(&r->calls->ripe) || !list_empty(&r->calls->ripe_paused) ||
-            (r->acl_upgrade->phase != ACL_UPGRADE_IDLE && !r->full));
+            !list_empty(&r->calls->ripe) || !list_empty(&r->calls->ripe_paused));
 }
 
 struct resolver_stats resolver_stats(const struct resolver *r)

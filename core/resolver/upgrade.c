@@ -1,8 +1,6 @@
-/* upgrade.c -- raises or lowers the format level by one. Raising it requires that every
- * member supports the new level. */
+/* upgrade.c -- raises the format level by one, if every member supports the new level. */
 #include <stdio.h>
 
-#include "core/access/closed.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
@@ -30,62 +28,29 @@ static void name_missing(const struct resolver *r, const struct roster *roster, 
 }
 
 /* Checks that the cluster may change to level `to`. Returns 0, or an error with its reason in
- * `why`. A rollback does not check the other members, because every release supports older
- * levels. */
+ * `why`. */
 static int judge(struct resolver *r, uint32_t to, char *why)
 {
     const uint32_t from = r->level.number;
     struct roster roster;
 
-    if (to < from && from > LEVEL_REVERSIBLE_MAX) {
+    if (to < from) {
         snprintf(why, REASON_BYTES_MAX,
-                 "format level %u cannot be rolled back: to run an older version, "
-                 "restore a backup that was taken before `tidelock upgrade finish`",
+                 "format level %u cannot be rolled back: to run a version that does not "
+                 "support it, restore a backup that this version has written",
                  (unsigned) from);
         return ERR_BAD_PARAMS;
     }
-    if (to < LEVEL_OLDEST || to > r->peers.newest || (to != from + 1 && to + 1 != from)) {
+    if (to > r->peers.newest || to != from + 1) {
         snprintf(why, REASON_BYTES_MAX,
-                 "cannot switch from format level %u to the requested level: only "
-                 "the next or the previous level is allowed. The leader supports levels %u "
-                 "to %u",
-                 (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
+                 "cannot switch from format level %u to the requested level: only the next "
+                 "level is allowed, and the leader supports levels up to %u",
+                 (unsigned) from, (unsigned) r->peers.newest);
         return ERR_BAD_PARAMS;
     }
-    if (to < from && r->permissions.mode == ACCESS_CLOSED) {
-        snprintf(why, REASON_BYTES_MAX,
-                 "a rollback to format level 1 would lock out every client, because that "
-                 "level has no user accounts. First restart the servers with `access = "
-                 "open`, after running " CLOSED_HOW_TO_OPEN);
-        return ERR_BAD_PARAMS;
-    }
-    if (to < from) return 0;
     CHECK(roster_read(&r->pending.view, &roster) == 0);
     name_missing(r, &roster, why);
     return why[0] == '\0' ? 0 : ERR_NOT_ALL_READY;
-}
-
-/* Switches to the requested level. Leaving level 1 also stores the lineage (cluster ID and
- * recovery count, see format_version.h). Returning to level 1 removes it. */
-static void change(struct resolver *r, const struct request *q)
-{
-    const uint32_t from = r->level.number;
-
-    r->level.number = q->level.number;
-    if (from == LEVEL_FIRST) r->level.founding = q->level.founding;
-    if (r->level.number == LEVEL_FIRST)
-        r->level = (struct format_version){ .number = LEVEL_FIRST };
-    format_version_put(&r->tx, &r->level);
-    if (r->level.number == LEVEL_0_3) acl_upgrade_begin(r);
-    if (r->level.number > r->level_open) r->level_open = r->level.number;
-}
-
-/* True if a request for format level `to` needs no change and simply succeeds. That is also
- * the case if level 2 is requested and the cluster is at a higher level, because
- * applications written for release 0.2 request level 2 during setup. */
-static bool is_satisfied(const struct resolver *r, uint32_t to)
-{
-    return to == r->level.number || (to >= LEVEL_REVERSIBLE_MAX && to < r->level.number);
 }
 
 void level_resolve(struct resolver *r, const struct asker *a, const struct request *q)
@@ -97,7 +62,7 @@ void level_resolve(struct resolver *r, const struct asker *a, const struct reque
         txn_refuse_script(r, a);
         return;
     }
-    const bool satisfied = is_satisfied(r, q->level.number);
+    const bool satisfied = q->level.number == r->level.number;
     const int code = satisfied ? 0 : judge(r, q->level.number, why);
 
     if (code != 0) {
@@ -105,7 +70,10 @@ void level_resolve(struct resolver *r, const struct asker *a, const struct reque
         return;
     }
     txn_begin(r, 0, 1);
-    if (!satisfied) change(r, q);
+    if (!satisfied) {
+        r->level.number = q->level.number;
+        format_version_put(&r->tx, &r->level);
+    }
     txn_answer(r, a, &result);
 }
 

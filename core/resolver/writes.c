@@ -35,11 +35,11 @@ static enum want_kind part_kind(enum want_kind kind)
     return kind == WANT_SET_ACL || kind == WANT_RESTORE ? WANT_STAT : kind;
 }
 
-static void put_acl(struct resolver *r, const struct want *w, struct bytes path,
-                    const struct node *n, struct result_part *part)
+static void put_acl(struct resolver *r, const struct want *w, const struct node *n,
+                    struct result_part *part)
 {
     if (!r->zookeeper->active && w->kind != WANT_GET_ACL) return;
-    const struct node_acl acl = tx_acl_of(&r->tx, path, n);
+    const struct node_acl acl = { n->acl, n->aversion };
 
     part->stat.aversion = acl.version;
     if (w->kind == WANT_GET_ACL) part->data = acl.list;
@@ -61,7 +61,7 @@ static void put_part(struct resolver *r, const struct want *w, const struct done
         CHECK(part.has_stat || reads);
         if (part.has_stat) part.stat = node_stat(&n);
         if (part.has_stat && w->kind == WANT_GET) part.data = n.data;
-        if (part.has_stat) put_acl(r, w, stat_of, &n, &part);
+        if (part.has_stat) put_acl(r, w, &n, &part);
     }
     result_part_encode(&r->parts, &part);
 }
@@ -130,7 +130,6 @@ static int mirror_entry_check(struct resolver *r, const struct want *w)
     const bool creates = w->kind == WANT_CREATE || w->kind == WANT_CREATE_AS;
     struct node n;
 
-    if (r->tx.level < LEVEL_0_3) return 0;
     if (w->kind == WANT_COPY && path_check(w->to) == 0 &&
         path_is_within(w->to, BYTES_LIT(MIRROR_DIRECTORY))) {
         return mirror_entry_reject(r);
@@ -252,8 +251,7 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
         return read_check(r, w);
     case WANT_CREATE:
     case WANT_CREATE_AS:
-        if (w->kind == WANT_CREATE && w->flags == TX_PARENTS && r->tx.level >= LEVEL_0_3 &&
-            is_mirror_entry(w->path)) {
+        if (w->kind == WANT_CREATE && w->flags == TX_PARENTS && is_mirror_entry(w->path)) {
             return mirror_entry_resolve(r, w, done);
         }
         return create_resolve(r, w, done);
@@ -293,7 +291,7 @@ static int want_resolve_any_path(struct resolver *r, const struct request *q,
     const bool creates =
         w->kind == WANT_CREATE || w->kind == WANT_CREATE_AS || w->kind == WANT_COPY;
 
-    r->tx.long_paths = r->tx.level >= LEVEL_0_3 && (may_create || !creates);
+    r->tx.long_paths = may_create || !creates;
     const int code = want_resolve(r, w, done);
 
     r->tx.long_paths = false;

@@ -4,16 +4,11 @@
 #include "core/resolver/inside.h"
 #include "core/resolver/txn/bookkeeping.h"
 #include "core/tree/path.h"
-#include "core/tree/tx_acl.h"
+#include "core/tree/acl.h"
 #include "core/tree/zookeeper_locks.h"
 
 /* The ACL checks of one request may take about 90 ms. */
 enum { FUEL_OF_ACL_STEP = 3, ACL_FUEL_MAX = 90000 * FUEL_OF_A_US };
-
-static bool is_compatible_guard(const struct want *w)
-{
-    return w->kind == WANT_CHECK_ABSENT && bytes_equal(w->path, BYTES_LIT(STORED_ACL_ROOT));
-}
 
 void zookeeper_write_begin(struct zookeeper_write *z, const struct request *q)
 {
@@ -23,12 +18,10 @@ void zookeeper_write_begin(struct zookeeper_write *z, const struct request *q)
 
     buf_clear(&z->starts);
     *z = (struct zookeeper_write){ .starts = z->starts };
-    if (first != WANT_ZOOKEEPER && first != WANT_ALIVE) return;
+    if (first != WANT_ZOOKEEPER) return;
     if (want_next(&wants, &w) != 0) return;
     z->identities = w.data;
-    z->compatible =
-        first == WANT_ALIVE && want_next(&wants, &w) == 0 && is_compatible_guard(&w);
-    z->active = first == WANT_ZOOKEEPER || z->compatible;
+    z->active = true;
 }
 
 int64_t zookeeper_want_at(const struct zookeeper_write *z, size_t offset)
@@ -48,7 +41,7 @@ static int check_acl(struct resolver *r, struct bytes path, enum acl_permission 
     struct node n;
 
     if (!node_read(&r->tx.over.view, path, &n)) return 0; /* the want itself will fail */
-    const struct bytes acl = tx_acl_of(&r->tx, path, &n).list;
+    const struct bytes acl = n.acl;
     uint64_t steps = 0;
     const bool allowed = acl_allows(acl, z->identities, permission, &steps);
     const uint64_t fuel = steps * FUEL_OF_ACL_STEP;
@@ -56,8 +49,7 @@ static int check_acl(struct resolver *r, struct bytes path, enum acl_permission 
     r->fuel += fuel;
     z->fuel += fuel;
     if (z->fuel > ACL_FUEL_MAX) return ERR_TOO_LARGE;
-    if (allowed) return 0; /* Z1 */
-    return z->compatible ? ERR_GUARD_FAILED : ERR_REFUSED;
+    return allowed ? 0 : ERR_REFUSED; /* Z1 */
 }
 
 /* The path of a create can be invalid, or lack its sequence number. */
@@ -84,14 +76,6 @@ static int admit_create(struct resolver *r, struct want *w)
         zookeeper_lock_meets_native(&r->tx.over.view, w->path))
         return ERR_REFUSED;
     return check_acl(r, parent, ACL_CREATE);
-}
-
-static int admit_delete(struct resolver *r, const struct want *w)
-{
-    const int code = check_acl(r, parent_of(w->path), ACL_DELETE);
-
-    if (code == 0) tx_drop_legacy_acl(&r->tx, w->path);
-    return code;
 }
 
 /* Clients see these nodes from the start. They are stored when a write first needs them. */
@@ -125,14 +109,10 @@ int zookeeper_want_admit(struct resolver *r, struct want *w)
     struct zookeeper_write *z = r->zookeeper;
 
     if (!z->active) return 0;
-    r->tx.acls.are_checked = !z->compatible; /* a native multi can have that form */
+    r->tx.acls.are_checked = true;
     buf_put(&z->starts, &r->tx.ops.len, sizeof r->tx.ops.len);
-    if (z->compatible && is_compatible_guard(w)) {
-        /* The ACL checks replace it. A guard on the root needs no permission, and passes. */
-        *w = (struct want){ .kind = WANT_GUARD, .path = BYTES_LIT("/") };
-    }
     if (w->kind == WANT_CREATE || w->kind == WANT_CREATE_AS) return admit_create(r, w);
-    if (w->kind == WANT_DELETE) return admit_delete(r, w);
+    if (w->kind == WANT_DELETE) return check_acl(r, parent_of(w->path), ACL_DELETE);
     if (w->kind == WANT_SET) return admit_change(r, w, ACL_WRITE);
     if (w->kind == WANT_CHECK) return admit_change(r, w, ACL_READ);
     if (w->kind == WANT_SET_ACL) return admit_change(r, w, ACL_ADMIN);

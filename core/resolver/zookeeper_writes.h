@@ -1,11 +1,7 @@
 /* zookeeper_writes.h -- the rules that apply only to the writes of ZooKeeper clients: ACLs,
  * the grace period of containers, and the nodes that always exist in ZooKeeper.
  *
- * Such a write begins with WANT_ZOOKEEPER, which carries the client's identities. A leader of
- * release 0.2.0 rejects that want. Below LEVEL_0_3, a server that knows of no ACL therefore sends
- * the *compatible form* instead: WANT_ALIVE, then WANT_CHECK_ABSENT of STORED_ACL_ROOT. An old
- * leader executes it only while there is no ACL. This resolver treats it as the write of a client
- * without identities, and fails it with ERR_GUARD_FAILED if an ACL requires one.
+ * Such a write begins with WANT_ZOOKEEPER, which carries the client's identities.
  *
  * Invariant: Z1 each operation is checked against the ACL that its node, or for a create or a
  * delete its parent, has at that point of the transaction. */
@@ -18,8 +14,7 @@ struct resolver;
 
 /* The state of the request that is being resolved. */
 struct zookeeper_write {
-    bool active;     /* it comes from a ZooKeeper client */
-    bool compatible; /* in the compatible form */
+    bool active; /* it comes from a ZooKeeper client */
     struct bytes identities;
     uint64_t fuel;     /* spent on ACL checks */
     struct buf starts; /* for each want so far, the size_t offset of its ops */

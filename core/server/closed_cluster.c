@@ -89,8 +89,7 @@ static void submit(struct closed_cluster *c, enum want_kind kind, struct bytes d
 
     want_encode(&wants, &w);
     request_encode(&bytes, &(struct request){ .kind = REQUEST_WRITE,
-                                              .by = s->names_travel ? PRINCIPAL_ADMIN
-                                                                    : PRINCIPAL_UNCHECKED,
+                                              .by = PRINCIPAL_ADMIN,
                                               .single = true,
                                               .wants_count = 1,
                                               .wants = buf_bytes(&wants) });

@@ -44,7 +44,7 @@ void creators_record(struct tx *t, struct bytes path)
                              .data = BYTES_LIT("") };
     struct node owners;
 
-    if ((t->by == 0 && t->who == NULL) || t->level < LEVEL_0_3) return;
+    if (t->by == 0 && t->who == NULL) return;
     if (!node_find(&t->over.view, mark.path, &owners)) return;
     if (owners.version == 0) {
         const struct tx_unasked unasked = tx_unasked_begin(t);

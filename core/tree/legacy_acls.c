@@ -8,39 +8,30 @@
 #include "core/base/hash.h"
 #include "core/tree/path.h"
 
-/* So many entries without a record are tolerated before the index is rebuilt. */
-enum { STALE_MIN = 1000 };
 enum { DIGITS_MAX = 20 }; /* of a sequence number */
 
-void legacy_acls_init(struct legacy_acls *l, uint64_t seed)
-{
-    *l = (struct legacy_acls){ .seed = seed };
-    list_init(&l->all);
-}
+struct legacy_acl {
+    struct table_link by_node;
+    struct list member;
+    uint64_t czxid;                /* of the protected node */
+    uint64_t number;               /* the name of the record */
+    struct jute_stored_acl record; /* borrows from `bytes` */
+    uint8_t bytes[];
+};
 
 static void entry_free(struct legacy_acls *l, struct legacy_acl *e)
 {
     table_remove(&l->by_node, &e->by_node);
     list_remove(&e->member);
-    l->bytes -= e->size;
     free(e);
 }
 
-void legacy_acls_clear(struct legacy_acls *l)
+void legacy_acls_fini(struct legacy_acls *l)
 {
     while (!list_empty(&l->all))
         entry_free(l, LIST_FIRST(&l->all, struct legacy_acl, member));
     table_fini(&l->by_node);
-    legacy_acls_init(l, l->seed);
 }
-
-struct bytes legacy_acl_path(char room[LEGACY_ACL_PATH_BYTES], uint64_t number)
-{
-    snprintf(room, LEGACY_ACL_PATH_BYTES, STORED_ACL_ROOT "/%010" PRIu64, number);
-    return bytes_str(room);
-}
-
-/* --- the index --- */
 
 static uint64_t hash_of(const struct legacy_acls *l, uint64_t czxid, struct bytes path)
 {
@@ -79,8 +70,6 @@ static void add(struct legacy_acls *l, const struct node *n, uint64_t number)
     e = mem_zalloc(sizeof *e + n->data.len);
     memcpy(e->bytes, n->data.ptr, n->data.len);
     CHECK(jute_stored_acl_read(bytes_of(e->bytes, n->data.len), &e->record));
-    e->size = sizeof *e + n->data.len;
-    l->bytes += e->size;
     e->czxid = czxid;
     e->number = number;
     list_init(&e->member);
@@ -88,44 +77,51 @@ static void add(struct legacy_acls *l, const struct node *n, uint64_t number)
     table_add(&l->by_node, &e->by_node, hash_of(l, czxid, record.path));
 }
 
-static void add_new(struct legacy_acls *l, struct kv_view *v)
+/* Advances `name` to the next record. The migration empties a record that it cannot delete. */
+static bool next_record(struct kv_view *v, struct buf *name, struct node *n,
+                        uint64_t *number)
 {
     const struct bytes root = BYTES_LIT(STORED_ACL_ROOT);
-    struct buf name = { 0 }, path = { 0 };
-    struct node n;
+    struct buf path = { 0 };
+    bool found = false;
 
-    if (l->root_created > 0) buf_printf(&name, "%010" PRIu64, l->root_created - 1);
-    while (node_child_next(v, root, buf_bytes(&name), KV_FORWARD, &name)) {
-        uint64_t number;
-
-        path_join(&path, root, buf_bytes(&name));
-        if (!path_sequence_number(buf_bytes(&path), &number)) continue;
-        if (node_find(v, buf_bytes(&path), &n)) add(l, &n, number);
+    while (!found && node_child_next(v, root, buf_bytes(name), KV_FORWARD, name)) {
+        path_join(&path, root, buf_bytes(name));
+        found = path_sequence_number(buf_bytes(&path), number) &&
+                node_find(v, buf_bytes(&path), n) && n->data.len > 0;
     }
-    buf_fini(&name);
     buf_fini(&path);
+    return found;
 }
 
-void legacy_acls_refresh(struct legacy_acls *l, struct kv_view *v, uint64_t zxid)
+bool legacy_acls_remain(struct kv_view *v)
 {
-    struct node root = { 0 };
+    struct buf name = { 0 };
+    struct node n;
+    uint64_t number;
+    const bool remain = node_find(v, BYTES_LIT(STORED_ACL_ROOT), &n) && n.children > 0 &&
+                        next_record(v, &name, &n, &number);
 
-    if (zxid == l->zxid) return;
-    MAYBE(node_find(v, BYTES_LIT(STORED_ACL_ROOT), &root));
-    if (root.czxid != l->root_czxid || root.created < l->root_created ||
-        l->by_node.count > 2 * root.children + STALE_MIN) {
-        legacy_acls_clear(l);
-    }
-    if (root.created > l->root_created) add_new(l, v);
-    l->root_czxid = root.czxid;
-    l->root_created = root.created;
-    l->zxid = zxid;
+    buf_fini(&name);
+    return remain;
+}
+
+void legacy_acls_init(struct legacy_acls *l, struct kv_view *v)
+{
+    struct buf name = { 0 };
+    struct node n;
+    uint64_t number;
+
+    *l = (struct legacy_acls){ .seed = v->seed };
+    list_init(&l->all);
+    while (next_record(v, &name, &n, &number)) add(l, &n, number);
+    buf_fini(&name);
 }
 
 /* --- lookups --- */
 
-const struct legacy_acl *legacy_acls_find(const struct legacy_acls *l, struct bytes path,
-                                          uint64_t czxid)
+static const struct legacy_acl *newest_record(const struct legacy_acls *l,
+                                              struct bytes path, uint64_t czxid)
 {
     if (l->by_node.count == 0) return NULL;
     const struct legacy_acl *newest = entry_find(l, czxid, path, false);
@@ -146,7 +142,7 @@ const struct legacy_acl *legacy_acls_find(const struct legacy_acls *l, struct by
 struct node_acl legacy_acls_resolve(const struct legacy_acls *l, struct bytes path,
                                     const struct node *n)
 {
-    const struct legacy_acl *e = legacy_acls_find(l, path, n->czxid);
+    const struct legacy_acl *e = newest_record(l, path, n->czxid);
     const bool has_own = n->acl.len > 0 || n->aversion != 0;
 
     if (e == NULL || (has_own && n->aversion >= e->record.aversion)) {

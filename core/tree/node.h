@@ -73,7 +73,7 @@ struct node {
     };
     uint64_t expires; /* the time in its 't' cell, by the service's clock; 0: it has none */
     struct bytes data; /* ptr NULL = null data; borrowed from the cell */
-    struct bytes acl;  /* empty: open to all, but see legacy_acls.h; borrowed likewise */
+    struct bytes acl;  /* empty: open to all; borrowed likewise */
 };
 
 /* The fields that an import takes over from the original of a node. */

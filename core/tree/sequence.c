@@ -19,15 +19,6 @@ void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
     tx_unasked_end(t, unasked);
 }
 
-int tx_reject_sequence(struct tx *t, struct bytes path)
-{
-    tx_why(t,
-           "copying or restoring a sequence counter requires format level 3: run "
-           "`tidelock upgrade finish` first (node %.*s)",
-           (int) path.len, (const char *) path.ptr);
-    return ERR_BAD_OPTION;
-}
-
 static bool has_shorter_number(struct bytes sibling, struct bytes name, size_t digits)
 {
     const size_t prefix_len = name.len - digits;
@@ -80,7 +71,6 @@ int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next)
         tx_why(t, "a sequence counter cannot be raised above %" PRIu64, SEQUENCE_RAISE_MAX);
         return ERR_TOO_LARGE;
     }
-    if (t->level < LEVEL_0_3) return tx_reject_sequence(t, path);
     err = tx_check_room(t, 1, path.len);
     if (err == 0) tx_append_sequence(t, path, next);
     return err;

@@ -2,7 +2,7 @@
  *
  * Creating the children of a copy counts only the children that still exist. Without the
  * original counter, new sequential children would sort before the copied ones or collide
- * with them. Counters only increase, and can be raised from LEVEL_0_3 on. Pure. */
+ * with them. Counters only increase. Pure. */
 #ifndef CORE_TREE_SEQUENCE_H
 #define CORE_TREE_SEQUENCE_H
 
@@ -13,7 +13,7 @@
 #define SEQUENCE_RAISE_MAX UINT64_C(9999999999)
 
 /* Raises the counter of `path` to `next` if it is lower. Requires the permission to create
- * there. ERR_NO_NODE, ERR_EPHEMERAL_PARENT, ERR_TOO_LARGE, ERR_BAD_OPTION below LEVEL_0_3. */
+ * there. ERR_NO_NODE, ERR_EPHEMERAL_PARENT, ERR_TOO_LARGE. */
 int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next);
 
 /* The same without any check, for a node that this transaction has created. */
@@ -22,8 +22,5 @@ void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next);
 /* For a new sequential node whose number has more than ten `digits`: ERR_TOO_LARGE while an older
  * sibling with a shorter number would sort after it. */
 int tx_check_sorts_last(struct tx *t, struct bytes path, size_t digits);
-
-/* Explains that the cluster's format level is too low, and returns ERR_BAD_OPTION. */
-int tx_reject_sequence(struct tx *t, struct bytes path);
 
 #endif

@@ -38,7 +38,6 @@ void tx_fini(struct tx *t)
     buf_fini(&t->judged);
     buf_fini(&t->unasked);
     buf_fini(&t->authors);
-    buf_fini(&t->record_hashes);
 }
 
 void tx_reset(struct tx *t)
@@ -52,7 +51,6 @@ void tx_reset(struct tx *t)
     buf_clear(&t->judged);
     buf_clear(&t->unasked);
     buf_clear(&t->authors);
-    buf_clear(&t->record_hashes);
     t->overdraft = OVERDRAFT_NONE;
     t->ops_count = t->ops_max = t->subtree_ops = t->cleanup_ops = t->level = 0;
     t->last_large = t->held_around = 0;
@@ -356,11 +354,11 @@ static int check_ancestors(struct tx *t, struct bytes path, unsigned flags,
 }
 
 /* The life of missing parents. Earlier format levels have no transient nodes. */
-static enum node_life parents_life(const struct tx *t, unsigned flags)
+static enum node_life parents_life(unsigned flags)
 {
     const bool transient = (flags & (TX_TRANSIENT | TX_ATTACHED)) != 0;
 
-    return transient && t->level >= LEVEL_0_3 ? NODE_TRANSIENT : NODE_STAYS;
+    return transient ? NODE_TRANSIENT : NODE_STAYS;
 }
 
 static int resolve_lease(struct tx *t, const struct tx_creation *how, struct op *op)
@@ -369,10 +367,6 @@ static int resolve_lease(struct tx *t, const struct tx_creation *how, struct op 
         tx_why(t, how->lease_ms > TTL_MS_MAX ? "a lease must not exceed 100 years"
                                              : "only an ephemeral node can have a lease");
         return ERR_BAD_OPTION;
-    }
-    if (t->level < LEVEL_0_3) {
-        tx_why(t, "leases require format level 3: run `tidelock upgrade finish`");
-        return ERR_NOT_ALL_READY;
     }
     op->life = NODE_LEASED;
     op->life_ms = node_lease_pack(how->lease_ms, how->linger_ms);
@@ -407,9 +401,9 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
                : how->ttl_ms > 0    ? NODE_TTL
                : how->linger_ms > 0 ? NODE_LINGERS
                : ephemeral          ? NODE_STAYS
-                                    : parents_life(t, how->flags);
+                                    : parents_life(how->flags);
     if (attached && op->life == NODE_TRANSIENT) op->life = NODE_ATTACHED;
-    if (container && (how->flags & TX_GRACE) != 0 && t->level >= LEVEL_0_3) {
+    if (container && (how->flags & TX_GRACE) != 0) {
         op->life = NODE_GRACE_CONTAINER;
     }
     return how->lease_ms > 0 ? resolve_lease(t, how, op) : 0;
@@ -487,7 +481,7 @@ int tx_create_as(struct tx *t, struct bytes path, struct bytes data,
         buf_clear(created);
         return err;
     }
-    const enum node_life life = parents_life(t, how->flags);
+    const enum node_life life = parents_life(how->flags);
 
     if (life == NODE_STAYS) tx_keep(t, missing.above, &missing.ancestor);
     if (missing.count > 0) create_parents(t, op.path, missing.above, life);

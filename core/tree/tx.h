@@ -39,7 +39,7 @@ enum tx_create_flags {
     TX_TRANSIENT = 16, /* missing parents are transient, and so is the node unless ephemeral */
     TX_ATTACHED = 32,  /* missing parents are transient, and the node is attached */
     TX_SHARED = 64,    /* of tx_set_as(): the node may be another user's, despite X5 */
-    /* For ZooKeeper clients, with TX_CONTAINER: NODE_GRACE_CONTAINER, from LEVEL_0_3 on. */
+    /* For ZooKeeper clients, with TX_CONTAINER: NODE_GRACE_CONTAINER. */
     TX_GRACE = 128,
 };
 
@@ -112,10 +112,6 @@ struct tx {
     struct buf acl_denial; /* the message for the first access that an ACL denied; else empty */
     uint64_t by; /* the principal whose request this is (core/access/principal.h); 0: none */
     struct permissions *permissions; /* for the owners of recipes; may be NULL; kept by tx_reset() */
-    /* For tx_acl.h; may be NULL; kept by tx_reset(). The index is that of `legacy_view`. */
-    struct legacy_acls *legacy_acls;
-    struct kv_view *legacy_view;
-    struct buf record_hashes; /* uint32_t: of the paths that its new ACL records protect */
     struct buf unasked; /* stretches of `ops` that the server adds by itself: tx_unasked_begin() */
     struct buf authors; /* stretches of `ops` that owners' recipes wrote: core/machine/recipe_caller.h */
     enum overdraft overdraft;

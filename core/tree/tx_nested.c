@@ -51,8 +51,6 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->io_budget = around->io_budget;
     t->who = around->who;
     t->acls = around->acls;
-    t->legacy_acls = around->legacy_acls;
-    t->legacy_view = around->legacy_view;
     t->by = around->by;
     t->is_late = around->is_late;
     t->late_context = around->late_context;

@@ -10,21 +10,20 @@
 #include "core/tree/tx_inside.h"
 #include "core/tree/tx_meter.h"
 
-/* Some nodes override the ACLs of all others. Every server keeps the records below STORED_ACL_ROOT in
- * memory, without a limit. Below LEVEL_0_3 they are exempt, because 0.2.0 servers write them on behalf
- * of ordinary clients. */
+/* Some nodes override the ACLs of all others: the leader moves any record below STORED_ACL_ROOT
+ * into the node that it names. */
 static bool may_override_acls(const struct tx *t, struct bytes path)
 {
-    if (t->level >= LEVEL_0_3 && path_is_within(path, BYTES_LIT(STORED_ACL_ROOT)))
+    if (path_is_within(path, BYTES_LIT(STORED_ACL_ROOT)))
         return permission_check(t->who, PERMISSION_ADMIN, BYTES_LIT("/"));
     return !path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE)) ||
            permission_check(t->who, PERMISSION_ADMIN, path);
 }
 
-static bool overrides_acls(const struct tx *t, struct bytes path)
+static bool overrides_acls(struct bytes path)
 {
     return path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE)) ||
-           (t->level >= LEVEL_0_3 && path_is_within(path, BYTES_LIT(STORED_ACL_ROOT)));
+           path_is_within(path, BYTES_LIT(STORED_ACL_ROOT));
 }
 
 /* Where no rule is enforced, anybody could otherwise become the superuser. */
@@ -39,7 +38,7 @@ int tx_ask(struct tx *t, enum permission right, struct bytes path)
     if (t->who != NULL && right != PERMISSION_READ && !may_override_acls(t, path))
         return ERR_NOT_PERMITTED;
     if (right != PERMISSION_READ && bytes_begin_with(path, BYTES_LIT("/zookeeper/.")) &&
-        overrides_acls(t, path) && is_unchecked_stranger(t, path)) {
+        overrides_acls(path) && is_unchecked_stranger(t, path)) {
         tx_why(
             t,
             "this node overrides ZooKeeper ACLs: connect as an administrator, such as with "

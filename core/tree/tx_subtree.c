@@ -404,22 +404,9 @@ static void copy_each_measured(struct subtree_copy *c,
     }
 }
 
-/* Below LEVEL_0_3, a copy's counter is the number of its children. A copy is rejected only
- * if a generated name would then be at or above that counter. */
-static int check_name_below_counter(const struct subtree_copy *c)
-{
-    struct node parent;
-    uint64_t number;
-
-    if (c->nodes == 1 || !path_sequence_number(c->source, &number)) return 0;
-    if (!node_find(&c->t->over.view, path_parent(c->source), &parent)) return 0;
-    if (number < parent.children || number >= parent.created) return 0;
-    return tx_reject_sequence(c->t, path_parent(c->source));
-}
-
 static int measure_acl(struct subtree_copy *c, const struct node *n)
 {
-    const struct bytes list = tx_acl_of(c->t, c->source, n).list;
+    const struct bytes list = n->acl;
 
     if (list.len == 0) return 0;
     /* An administrator of the copy could read the password hashes in its ACL. */
@@ -430,11 +417,7 @@ static int measure_acl(struct subtree_copy *c, const struct node *n)
     }
     c->acl_bytes += list.len;
     c->bytes += c->path.len + list.len + OP_HEAD_BYTES_MAX;
-    if (c->t->level >= LEVEL_0_3) return 0;
-    tx_why(c->t, "copying a ZooKeeper ACL requires format level 3: run `tidelock upgrade "
-                 "finish` first (node %.*s)",
-           (int) c->source.len, (const char *) c->source.ptr);
-    return ERR_BAD_OPTION;
+    return 0;
 }
 
 static int copy_measure(struct subtree_copy *c, const struct node *n)
@@ -448,7 +431,7 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     c->data += n->data.len;
     c->bytes += c->path.len + n->data.len + OP_HEAD_BYTES_MAX;
     /* For copy_counters(). Both of the node's ops together fit into OP_HEAD_BYTES_MAX. */
-    if (n->created > 0 && c->t->level >= LEVEL_0_3) c->bytes += c->path.len;
+    if (n->created > 0) c->bytes += c->path.len;
     if (err == 0) err = measure_acl(c, n);
     if (c->path.len > PATH_BYTES_MAX) {
         tx_why(c->t, "the path of a copied node would be longer than %u bytes: choose a "
@@ -463,7 +446,6 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);
     if (err == 0) err = check_time(c->t, c->nodes);
     if (err == 0) err = tx_ask(c->t, PERMISSION_CREATE, buf_bytes(&c->path));
-    if (err == 0 && c->t->level < LEVEL_0_3) err = check_name_below_counter(c);
     return err;
 }
 
@@ -471,16 +453,16 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
 static void copy_node(struct subtree_copy *c, const struct node *n)
 {
     const bool transient = node_is_transient(n);
-    const struct node_acl acl = { .list = tx_acl_of(c->t, c->source, n).list };
+    const struct node_acl acl = { .list = n->acl };
 
     tx_append(c->t, &(struct op){ .kind = OP_CREATE,
                                   .path = buf_bytes(&c->path),
                                   .data = n->data,
                                   .life = transient ? NODE_STAYS : n->life,
                                   .life_ms = transient ? 0 : n->life_ms });
-    if (acl.list.len > 0) CHECK(tx_append_acl(c->t, buf_bytes(&c->path), acl));
+    if (acl.list.len > 0) tx_append_acl(c->t, buf_bytes(&c->path), acl);
     c->t->subtree_ops++;
-    if (n->created == 0 || c->t->level < LEVEL_0_3) return;
+    if (n->created == 0) return;
     buf_put_bytes(&c->counters, buf_bytes(&c->path));
     buf_put_uint(&c->counters, n->created);
 }

@@ -113,7 +113,7 @@ class Member:
         self.reads.set()
         self.process = subprocess.Popen(
             [TIDELOCKD, "--id", str(self.node), "--client", self.client, "--peer", self.peer,
-             "--data", self.data, "--members", self.world.members, "--found-or-join", "yes"],
+             "--data", self.data, "--members", self.world.members, "--bootstrap", "auto"],
             stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
         adopt(self.process.pid)
         threading.Thread(target=self.read_log, args=(self.process.stderr,), daemon=True).start()

@@ -43,11 +43,9 @@ def block(text: str) -> str:
 
 def configuration() -> str:
     rows = []
-    for name, alias, values, text in rows_of("keys"):
+    for name, values, text in rows_of("keys"):
         description, _, default = text.partition(" Default: ")
         description = PER_USER_NOTES.sub("", description)
-        if alias:
-            description += " Older name: `%s`." % alias
         rows.append(["`%s`" % name, description, values, default])
     return table(["Key", "Description", "Values", "Default"], rows)
 

@@ -14,7 +14,7 @@ static void print_keys(void)
     const struct config_key *k;
 
     for (unsigned i = 0; (k = config_key_at(i)) != NULL; i++) {
-        printf("%s\t%s\t", k->name, k->alias != NULL ? k->alias : "");
+        printf("%s\t", k->name);
         if (k->kind == CONFIG_NUMBER) {
             printf("%llu to %llu", (unsigned long long) k->min,
                    (unsigned long long) k->max);

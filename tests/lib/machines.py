@@ -149,7 +149,7 @@ def configuration(number: int, of: int) -> str:
     """As docs/operations/deploy.md has it edited."""
     members = ", ".join("%d=10.0.0.%d:7401" % (i, i) for i in range(1, of + 1))
     return ("id = %d\ndata = /var/lib/tidelock\nclient = 10.0.0.%d:7400\npeer = 10.0.0.%d:7401\n"
-            "members = %s\nfound-or-join = yes\naccess = open\n"
+            "members = %s\nbootstrap = auto\naccess = open\n"
             % (number, number, number, members))
 
 

@@ -97,13 +97,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has repeated event-loop stalls; the server or its machine is overloaded."
       - alert: TidelockStateDiffers
-        expr: tidelock_state_differs == 1
+        expr: tidelock_state_corrupt == 1
         for: 15m
         labels: { severity: page }
         annotations:
           summary: The on-disk state of {{ $labels.instance }} is corrupt; check its disk.
       - alert: TidelockClockIsOff
-        expr: abs(tidelock_clock_off_seconds) > 5
+        expr: abs(tidelock_clock_offset_seconds) > 5
         for: 15m
         labels: { severity: ticket }
         annotations:

@@ -423,13 +423,6 @@ static int begin_if_needed(struct resolver *r, struct bytes names, struct bytes 
         failure_forget(&r->tx, name);
     }
     if (lead.ptr == NULL) return 0;
-    if (r->level.number ==
-        LEVEL_FIRST) { /* Release 0.1.0 would run the new source at once. */
-        buf_put_text(why,
-                     "the cluster is at format level 1, and migrations require level 2: "
-                     "run `tidelock upgrade finish`");
-        return ERR_NOT_ALL_READY;
-    }
     if (count_temporary(r, names) > TEMPORARY_MEMBERS_MAX) {
         buf_printf(why,
                    "a deployment with a data migration may create and then remove at most "

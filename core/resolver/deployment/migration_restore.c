@@ -176,16 +176,13 @@ void migration_stamp_success(struct resolver *r, const struct migration *m)
     }
 }
 
-/* A leader of release 0.2.0 ignores stamps. It gives waiting calls the restored source only if the
- * node of the data version is newer than they are, so below level 3 that node is always written. */
 static void version_restore(struct tx *t, struct bytes name,
                             const struct migration_state *s)
 {
     const uint64_t version = data_version_read(&t->over.view, name);
     struct buf path = { 0 };
 
-    if (s->legacy || t->level < LEVEL_0_3 ||
-        (s->before.has_version && version != s->from)) {
+    if (s->legacy || (s->before.has_version && version != s->from)) {
         if (s->legacy || version != 0 || s->before.source_zxid != 0) {
             data_version_put(t, name, s->from);
         }
@@ -209,7 +206,7 @@ static void member_restore(struct tx *t, struct bytes name, const struct migrati
     if (script_node_read(&t->over.view, SCRIPT_DIRECTORY, name, &n) &&
         stamp.source_zxid != 0) {
         stamp.source_mzxid = n.mzxid;
-        if (s->before.czxid != 0 && s->before.czxid != n.czxid && t->level >= LEVEL_0_3) {
+        if (s->before.czxid != 0 && s->before.czxid != n.czxid) {
             stamp.source_czxid = n.czxid;
             stamp.first_czxid = s->before.czxid;
         }

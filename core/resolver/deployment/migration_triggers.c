@@ -2,7 +2,7 @@
  *
  * A failure brings these triggers back, and they must not have missed a write. Each one that the new
  * source lacks is therefore bound to MIGRATION_PLACEHOLDER, whose runs are held like those of any
- * other trigger. A leader of release 0.2.0 would try to run it, so this needs format level 3.
+ * other trigger.
  *
  * A failure cannot be rejected, so what it would bring back must keep counting against the limits.
  * Placeholders that match no path therefore fill the bindings up to their previous number. */
@@ -48,7 +48,6 @@ void migration_placeholders_add(struct resolver *r, struct bytes name)
     struct buf bindings = { 0 };
     struct script_binding b;
 
-    if (r->tx.level < LEVEL_0_3) return;
     const struct bytes old = script_node_data(&r->pending.view, SCRIPT_EVENTS, name);
 
     buf_put_bytes_raw(&bindings, script_node_data(&r->tx.over.view, SCRIPT_EVENTS, name));

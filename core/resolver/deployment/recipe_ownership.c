@@ -164,7 +164,7 @@ int ownership_assign(struct resolver *r, const struct want *w)
 {
     const struct permission_request *who = r->tx.who;
 
-    if (r->permissions.mode == ACCESS_OPEN || r->level_open < LEVEL_0_3) return 0;
+    if (r->permissions.mode == ACCESS_OPEN) return 0;
     if (w->kind != WANT_COPY && !path_is_reserved(w->path)) return 0;
     const bool administers = who == NULL || who->may(who, PERMISSION_ADMIN, BYTES_LIT("/"));
     const struct bytes recipe = recipe_of_node(w->path, PERMISSION_WRITE);
@@ -386,7 +386,7 @@ int ownership_admit(struct resolver *r, struct kv_view *v, struct bytes recipe,
     struct recipe_owner owner;
     int code = 0;
 
-    if (!owner_find(&r->tx, recipe, &owner) || r->level_open < LEVEL_0_3) return 0;
+    if (!owner_find(&r->tx, recipe, &owner)) return 0;
     buf_clear(&r->tx.why);
     if (r->permissions.mode == ACCESS_CLOSED)
         code = check_patterns(r, recipe, owner.name, bindings);

@@ -222,7 +222,7 @@ static bool describe_deletion(struct undo_log *log, struct undo_change *c)
     (void) node_read(log->view, path_parent(c->path), &parent);
     c->life = node_is_container(&n) || node_is_transient(&n) ? n.life : NODE_STAYS;
     c->sequence = n.created;
-    c->acl = tx_acl_of(log->tx, c->path, &n).list;
+    c->acl = n.acl;
     c->parent_expires = parent.life != NODE_STAYS;
     return n.owner == 0 && n.life != NODE_TTL;
 }
@@ -507,9 +507,9 @@ static bool create_again(struct undo_log *log, const struct undo_change *c)
               &(struct op){
                   .kind = OP_CREATE, .path = c->path, .data = c->before, .life = c->life });
     if (c->acl.len > 0) {
-        MAYBE(tx_append_acl(log->tx, c->path, (struct node_acl){ .list = c->acl }));
+        tx_append_acl(log->tx, c->path, (struct node_acl){ .list = c->acl });
     }
-    if (c->sequence != 0 && log->tx->level >= LEVEL_0_3) {
+    if (c->sequence != 0) {
         tx_append_sequence(log->tx, c->path, c->sequence);
     }
     return true;

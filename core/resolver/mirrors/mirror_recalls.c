@@ -43,7 +43,6 @@ void recalls_inherit(struct resolver *r, nodes_set members, uint64_t now_ms)
 {
     struct mirror_recalls *m = r->mirrors;
 
-    if (r->level.number < LEVEL_0_3) return;
     for (uint32_t i = 0; i < m->subtrees.count; i++) {
         for (uint32_t id = 1; id <= NODES_MAX; id++) {
             if ((members & node_bit(id)) == 0) continue;

@@ -27,7 +27,6 @@ static void resume(struct resolver *r, const struct asker *a, const struct sessi
 
 static int check(struct resolver *r, const struct request_fence *fence, struct session *s)
 {
-    if (r->level.number < LEVEL_0_3) return ERR_BAD_MESSAGE;
     if (!session_read(&r->pending.view, fence->session, s)) return ERR_SESSION_EXPIRED;
     if (fence->epoch == FENCE_RESUME || fence->epoch == epoch_of(s)) return 0;
     return ERR_NOT_ATTACHED;

@@ -181,7 +181,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
                      .session = a->session,
                      .seq = a->seq,
                      .ack = a->ack,
-                     .by = r->level_open > LEVEL_FIRST ? a->by : 0,
+                     .by = a->by,
                      .ops = buf_bytes(&r->tx.ops),
                      .result = result };
 

@@ -13,7 +13,6 @@
 #include "core/resolver/resolver.h"
 #include "core/machine/result.h"
 #include "core/session/session.h"
-#include "core/tree/legacy_acls.h"
 
 /* txn_fits() is the one check of these sizes. A batch that holds less than BATCH_START_MAX has room
  * for any transaction. Its last BATCH_RESERVE bytes are for the few small answers that follow one. */
@@ -154,7 +153,6 @@ struct resolver {
     uint32_t origins;
 
     struct format_version level; /* as pending shows it */
-    uint32_t level_open; /* of the open batch: also of the change that ends a level */
     struct resolver_peers peers;
 
     struct permissions permissions;    /* of pending */
@@ -173,7 +171,6 @@ struct resolver {
     struct tx tx;                                      /* the transaction at hand */
     struct zookeeper_write *zookeeper;                 /* of that transaction */
     size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
-    struct legacy_acls legacy_acls;       /* of pending */
     struct subtree_prefetches prefetches; /* of pending */
     bool trying;                          /* between try_begin() and try_end() */
     struct io_budget io_budget;           /* of that try */

@@ -129,16 +129,14 @@ void ack_resolve(struct resolver *r, const struct asker *a, const struct request
         txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
         return;
     }
-    if (r->level.number >= LEVEL_0_3) {
-        end = s.counted ? results_read(r, &s, &through, q->except)
-                        : results_read(r, &s, &all, (struct bytes){ 0 });
-    }
+    end = s.counted ? results_read(r, &s, &through, q->except)
+                    : results_read(r, &s, &all, (struct bytes){ 0 });
     if (end == SESSION_READ_GAVE_WAY) return;
     r->fuel += (session_results_in(&r->pending.view, &s, through) +
                 q->except.len / SESSION_SEQ_BYTES) *
                EXCEPTION_FUEL;
     txn_begin(r, 0, 1);
-    if (r->level.number >= LEVEL_0_3 && (s.counted || end == SESSION_READ_ALL))
+    if (s.counted || end == SESSION_READ_ALL)
         session_ack(&r->tx, a->session, through, q->except);
     if (through < q->target_seq && r->trying) commit_part(r);
     else txn_answer(r, &unstored, &(struct result){ .index = -1 });

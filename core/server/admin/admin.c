@@ -125,7 +125,7 @@ static void start_lookup(struct http_conn *v, const struct http_request *r)
     struct member_sets sets;
 
     if (login.status == 200) api_sessions_listed(&q, &sessions);
-    (void) cluster_health_members(&a->cluster, &sets);
+    cluster_health_members(&a->cluster, &sets);
     session_lookup_start(&v->lookup, a->service, ++a->lookups, buf_bytes(&sessions),
                          sets.responding);
     buf_fini(&sessions);

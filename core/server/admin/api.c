@@ -48,7 +48,7 @@ static void put_member(struct buf *out, const struct admin *a, const struct memb
         json_bool(out, "to", seen.to);
         json_bool(out, "from", seen.from);
     }
-    if (sets != NULL) json_bool(out, "responds", (sets->responding & node_bit(m->id)) != 0);
+    json_bool(out, "responds", (sets->responding & node_bit(m->id)) != 0);
     if (m->id == a->config->id || r.serving)
         json_number(out, "lag", has < r.chosen ? (int64_t) (r.chosen - has) : 0);
     buf_put_u8(out, '}');
@@ -87,8 +87,8 @@ static void put_cluster(struct buf *out, const struct api_request *q)
     const struct health h = admin_health(a);
     char line[HEALTH_LINE_MAX];
     struct member_sets sets;
-    const bool known = cluster_health_members(&a->cluster, &sets);
 
+    cluster_health_members(&a->cluster, &sets);
     if (q->login->who.name[0] != '\0')
         json_text(out, "user", bytes_str(q->login->who.name));
     json_text(out, "cluster", bytes_str(a->config->cluster));
@@ -110,13 +110,12 @@ static void put_cluster(struct buf *out, const struct api_request *q)
         json_number(out, "sessions", (int64_t) r.sessions_leased);
         json_number(out, "waiting_calls", (int64_t) r.waiting_calls);
     }
-    if (known) json_number(out, "tolerates", cluster_health_tolerates(&a->cluster));
+    json_number(out, "tolerates", cluster_health_tolerates(&a->cluster));
     put_findings(out, q, &h);
     put_disk(out, a);
     json_key(out, "members");
     buf_put_u8(out, '[');
-    for (uint32_t i = 0; i < roster->count; i++)
-        put_member(out, a, &roster->at[i], known ? &sets : NULL);
+    for (uint32_t i = 0; i < roster->count; i++) put_member(out, a, &roster->at[i], &sets);
     buf_put_u8(out, ']');
 }
 

@@ -12,11 +12,6 @@
 
 enum { HELPS_SLOTS = 10000 }; /* a voter that lags more does not help if another fails */
 
-static bool exchanges_reports(const struct service *s)
-{
-    return driver_status(s->driver).level.number >= LEVEL_0_3;
-}
-
 static nodes_set voters_of(const struct service *s)
 {
     return roster_sets(driver_roster(s->driver)).voters;
@@ -82,7 +77,7 @@ static struct member_sets without_leader(const struct cluster_health *c)
     const struct service *s = c->service;
     nodes_set responding = connected_members(s);
 
-    for (uint32_t id = 1; id <= NODES_MAX && exchanges_reports(s); id++) {
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
         if (id != s->config->id && cluster_health_report(c, id) == NULL)
             responding &= ~node_bit(id);
     }
@@ -90,7 +85,7 @@ static struct member_sets without_leader(const struct cluster_health *c)
                                  responding & voters_of(s) & ~impaired_members(c) };
 }
 
-bool cluster_health_members(const struct cluster_health *c, struct member_sets *sets)
+void cluster_health_members(const struct cluster_health *c, struct member_sets *sets)
 {
     const struct replica_status r = driver_status(c->service->driver);
     const struct health_report *leader =
@@ -99,7 +94,6 @@ bool cluster_health_members(const struct cluster_health *c, struct member_sets *
     if (r.serving) *sets = as_leader(c);
     else if (leader != NULL && leader->leads) *sets = leader->sets;
     else *sets = without_leader(c);
-    return r.serving || exchanges_reports(c->service);
 }
 
 int cluster_health_tolerates(const struct cluster_health *c)
@@ -107,7 +101,7 @@ int cluster_health_tolerates(const struct cluster_health *c)
     const nodes_set voters = voters_of(c->service);
     struct member_sets sets;
 
-    (void) cluster_health_members(c, &sets);
+    cluster_health_members(c, &sets);
     return quorum_tolerates(voters, sets.responding, sets.helping);
 }
 
@@ -117,7 +111,7 @@ void cluster_health_send(const struct cluster_health *c)
 {
     const struct service *s = c->service;
 
-    if (!exchanges_reports(s) || driver_roster(s->driver)->count < 2) return;
+    if (driver_roster(s->driver)->count < 2) return;
     const bool leads = driver_status(s->driver).serving;
     const struct member_sets sets = leads ? as_leader(c) : (struct member_sets){ 0 };
     const struct server_facts facts = own_facts(s);
@@ -154,7 +148,7 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
     const int tolerates = cluster_health_tolerates(c);
     char why[HEALTH_LINE_MAX];
     struct member_sets sets;
-    const bool known = cluster_health_members(c, &sets);
+    cluster_health_members(c, &sets);
     const bool ready = health_ready(own, HEALTH_STRONG, why) == 200;
 
     if (tolerates < 0 && own->joined && !ready) {
@@ -171,7 +165,7 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
                      "if this persists, read the warnings on the Maintenance tab, and run "
                      "`tidelock doctor` to check the other servers",
                      "this server is not ready: %s", why);
-    } else if (known && own->leader_known) {
+    } else if (own->leader_known) {
         check_fault_tolerance(f, __builtin_popcount(voters), tolerates);
     }
 }
@@ -191,11 +185,7 @@ static struct server_facts check_member(const struct cluster_health *c, uint32_t
     } else if (report == NULL) {
         findings_add(
             f, FINDING_WARN, "connection",
-            exchanges_reports(c->service)
-                ? "run `tidelock doctor`, which queries every server"
-                : "run `tidelock doctor` to check every server. An upgrade is in "
-                  "progress, and servers start to exchange health reports only after "
-                  "`tidelock upgrade finish`",
+            "run `tidelock doctor`, which queries every server",
             "server %" PRIu32 " has sent no health report, so its health is unknown", id);
     }
     return report != NULL ? report->facts : (struct server_facts){ 0 };
@@ -210,7 +200,7 @@ void cluster_health_check(const struct cluster_health *c, const struct health *o
                                            (uint64_t) clock_ms(CLOCK_REALTIME) };
     struct member_sets sets;
 
-    (void) cluster_health_members(c, &sets);
+    cluster_health_members(c, &sets);
     check_quorum(c, own, f);
     for (uint32_t i = 0; i < roster->count; i++) {
         servers[i] = check_member(c, roster->at[i].id, sets.responding, f);

@@ -5,8 +5,7 @@
  * setting. The leader's report also lists the members that respond to it.
  *
  * Invariant C1: a member counts as responding only if a message arrived from it recently.
- * An open connection is not enough, because a frozen process keeps its connections. Below
- * level 3, only the leader receives such messages from all members. */
+ * An open connection is not enough, because a frozen process keeps its connections. */
 #ifndef CORE_SERVER_ADMIN_CLUSTER_HEALTH_H
 #define CORE_SERVER_ADMIN_CLUSTER_HEALTH_H
 
@@ -38,8 +37,7 @@ void cluster_health_receive(struct cluster_health *c, uint32_t from, struct byte
 const struct health_report *cluster_health_report(const struct cluster_health *c,
                                                   uint32_t id);
 
-/* Returns false if this server cannot know (C1). `sets` then reflects open connections. */
-bool cluster_health_members(const struct cluster_health *c, struct member_sets *sets);
+void cluster_health_members(const struct cluster_health *c, struct member_sets *sets);
 /* How many more voters may fail. Negative: there is no quorum. */
 int cluster_health_tolerates(const struct cluster_health *c);
 /* Without `names_timers`, failing timers are only counted. */

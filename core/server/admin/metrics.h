@@ -189,12 +189,7 @@
     M(GAUGE, format_version_max, "",                                                       \
       "Newest data format version (format level) that this server supports.")              \
     M(GAUGE, format_version, "",                                                           \
-      "Data format version (format level) that the cluster currently uses.")               \
-    M(GAUGE, state_differs, "", "Older name of tidelock_state_corrupt.")                   \
-    M(GAUGE, recipe_resting, "function", "Older name of tidelock_recipe_throttled.")       \
-    M(GAUGE, clock_off_seconds, "", "Older name of tidelock_clock_offset_seconds.")        \
-    M(GAUGE, level_possible, "", "Older name of tidelock_format_version_max.")             \
-    M(GAUGE, level, "", "Older name of tidelock_format_version.")
+      "Data format version (format level) that the cluster currently uses.")
 
 enum metric {
 #define ID(type, name, labels, help) METRIC_##name,

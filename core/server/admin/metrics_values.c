@@ -55,7 +55,7 @@ static void put_peers(struct metrics_out *o, const struct admin *a)
     struct member_sets sets;
     char labels[64];
 
-    (void) cluster_health_members(&a->cluster, &sets);
+    cluster_health_members(&a->cluster, &sets);
     for (uint32_t i = 0; i < r->count; i++) {
         const uint32_t id = r->at[i].id;
         if (id == a->config->id) continue;
@@ -374,7 +374,6 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_quarantined_requests:
         return put(o, quarantine_count(driver_quarantine(a->driver)));
     case METRIC_state_corrupt:
-    case METRIC_state_differs:
         return put(o, driver_differs(a->driver));
     case METRIC_connections:
         return put(o, a->service->conns_count);
@@ -425,7 +424,6 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_recipe_run_seconds:
         return put_functions(o, a);
     case METRIC_recipe_throttled:
-    case METRIC_recipe_resting:
         return put_resting(o, a);
     case METRIC_timers_failing:
         return put(o, resolver_timers_failing(driver_resolver(a->driver)));
@@ -435,7 +433,6 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         if (r.serving) put(o, r.waiting_calls);
         return;
     case METRIC_clock_offset_seconds:
-    case METRIC_clock_off_seconds:
         return metrics_put(o, (double) clock_faults().off_ms / 1000, NULL);
     case METRIC_has_backup:
     case METRIC_backup_time_seconds:
@@ -454,10 +451,8 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_tls_days:
         return put_tls_days(o, a);
     case METRIC_format_version_max:
-    case METRIC_level_possible:
         return put(o, LEVEL_NEWEST);
     case METRIC_format_version:
-    case METRIC_level:
         return put(o, r.level.number);
     case METRICS_COUNT:
         return;

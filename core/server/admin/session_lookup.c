@@ -25,7 +25,7 @@ void session_lookup_start(struct session_lookup *l, const struct service *s,
     struct buf note = { 0 };
 
     l->number = number;
-    if (sessions.len == 0 || driver_status(s->driver).level.number < LEVEL_0_3) return;
+    if (sessions.len == 0) return;
     l->pending = servers & ~node_bit(s->config->id);
     buf_put_u8(&note, NOTE_FIND_SESSIONS);
     buf_put_uint(&note, number);

@@ -171,11 +171,9 @@ void auth_sweep(struct conn *c, uint64_t now_ms)
 
 /* --- after the handshake --- */
 
-/* Returns PRINCIPAL_UNCHECKED at format level 1, whose requests cannot carry a principal.
- * That level stores no users. */
 uint64_t auth_principal(const struct conn *c)
 {
-    return c->service->names_travel ? c->who.key : PRINCIPAL_UNCHECKED;
+    return c->who.key;
 }
 
 uint64_t auth_flow(const struct conn *c)
@@ -205,7 +203,6 @@ bool auth_is_unauthenticated(const struct conn *c)
     struct node n;
 
     if (c->service->config->access != ACCESS_CLOSED || c->who.admin) return false;
-    if (!c->service->names_travel) return true; /* format level 1 has no users but root */
     if (c->who.key != PRINCIPAL_ANYBODY) return false;
     return !node_read(driver_view(c->service->driver),
                       BYTES_LIT(ACCESS_USERS "/" PRINCIPAL_ANYBODY_NAME), &n);
@@ -244,12 +241,6 @@ void auth_turn(struct service *s)
 {
     struct node keys;
 
-    const struct replica_status status = driver_status(s->driver);
-
-    /* Requests carry their principal from format level 2 on. They also do in a new cluster
-     * that has no format level yet, because the level is set before any request runs. */
-    s->names_travel = status.level.number > LEVEL_FIRST || driver_is_new(s->driver);
-    if (!s->names_travel) return;
     const uint64_t changed =
         node_find(driver_view(s->driver), BYTES_LIT(ACCESS_KEYS), &keys) ? keys.pzxid : 0;
 

@@ -44,6 +44,7 @@ static bool is_new_enough(const struct job *j)
 {
     const struct driver *d = j->conn->service->driver;
 
+    if (driver_queries(j->conn->service->driver)->machine->needs_migration) return false;
     switch (j->level) {
     case JOB_LEVEL_STRONG:
         return false;

@@ -372,7 +372,6 @@ struct service {
         uint64_t period_ends_ms, lines; /* the rate limit */
         uint64_t timeouts;              /* the leader's count, when it was last checked */
     } recall_log;                       /* mirror_leases.c */
-    bool names_travel;                  /* requests carry their principal: authenticate.h */
     uint64_t keys_changed;              /* the last zxid that created or deleted a key */
     struct denials denials;
     struct user_shares user_shares;

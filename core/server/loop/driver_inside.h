@@ -50,7 +50,7 @@ struct driver {
     uint64_t members_seq; /* the log record that stores the change; 0: it is on disk */
     bool outdated;        /* the others store a level that this program does not speak */
     bool level_changed;   /* of what is stored here */
-    uint64_t parted_slot; /* up to there the log was told to let go: downgrade.c */
+    bool migrating;       /* a line says that the state has old formats */
     struct sync_latency syncs; /* of the log */
     struct backlog backlog;
     uint64_t appended; /* the last record since the last log_submit(); 0: there is none */
@@ -58,7 +58,6 @@ struct driver {
     bool role_changed;      /* since the last line about it */
     bool leaderless;        /* for long, and a line says so */
     bool founded;           /* the replica knows who the founders are */
-    uint64_t levels_due_ms; /* end of LEVELS_WAIT_MS; 0 = not waiting */
     uint64_t begins_ms;     /* takes no part before: FOUND_ALONE_MS */
     bool begun;
     uint64_t seen_slot;    /* the first of the log, when stats.c looked at it last, */
@@ -71,7 +70,7 @@ struct driver {
  * not driven at all. */
 static inline bool takes_part(const struct driver *d)
 {
-    return d->founded && (d->levels_due_ms == 0 || !replica_awaits_levels(d->replica));
+    return d->founded;
 }
 
 static inline bool disk_is_full(const struct driver *d)
@@ -88,7 +87,6 @@ void driver_found_when_joined(struct driver *d);
 
 /* At each tick: downgrade.c, and driver_addresses.c, where what this leader has found is asked
  * for. */
-void driver_lower_level(struct driver *d, uint64_t now_ms);
 void driver_follow_places(struct driver *d);
 
 /* driver_state.c: the duration of one full scrub of the state, for state_config.audit_ms. */

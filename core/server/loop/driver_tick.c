@@ -13,9 +13,6 @@ enum {
     /* For a peer that gets a snapshot the log behind it is kept to so many times its usual
      * size. If that is not enough, the peer gets another snapshot. */
     LOG_KEEP_FACTOR = 8,
-    /* How long the first election of a new cluster waits for all initial members to report
-     * their format levels. A member that is lost for good must not block the others. */
-    LEVELS_WAIT_MS = 5000,
     LEADERLESS_MS = 2000, /* longer than any election: the operator has to hear of it */
 };
 
@@ -26,24 +23,18 @@ void driver_found_when_joined(struct driver *d)
 
     if (d->founded || !d->begun || !identity->joined || identity->awaits_check) return;
     const struct roster founders = membership_founders(identity, d->config.advertise);
-    if (founders.number != 0) replica_found(d->replica, &founders, driver_founding(d));
+    replica_found(d->replica, &founders, driver_founding(d));
     replica_skip_first_slot(d->replica, identity_first_zxid(identity));
     d->founded = true;
-    d->levels_due_ms = clock_now().now_ms + LEVELS_WAIT_MS;
 }
 
-static void end_wait_for_levels(struct driver *d, uint64_t now_ms)
+static void tell_migration(struct driver *d)
 {
-    const bool awaits = replica_awaits_levels(d->replica);
+    const struct machine *m = replica_machine(d->replica);
 
-    if (d->levels_due_ms == 0 || (awaits && now_ms < d->levels_due_ms)) return;
-    d->levels_due_ms = 0;
-    if (!awaits) return;
-    log_line(LOG_WARN, "server",
-             "msg=\"an initial member has not reported its format level\" text=\"that "
-             "member might run an old version, so the new cluster may start with the "
-             "oldest data format. When all members are up, run `tidelock upgrade finish` "
-             "to switch to the newest format\"");
+    if (m->needs_migration != d->migrating)
+        say_migration(m->needs_migration, m->level.number);
+    d->migrating = m->needs_migration;
 }
 
 /* A server that has stopped applying does not know the present size of the tree. */
@@ -124,7 +115,7 @@ void driver_on_tick(uv_timer_t *timer)
     replica_listens(d->replica, d->config.clients.listens(d->config.clients.ctx));
     d->begun = d->begun || time.now_ms >= d->begins_ms;
     driver_found_when_joined(d);
-    end_wait_for_levels(d, time.now_ms);
+    tell_migration(d);
     if (takes_part(d)) {
         replica_tick(d->replica, time);
         replica_state_is_stuck(d->replica, needs_smaller_state(d));
@@ -135,7 +126,7 @@ void driver_on_tick(uv_timer_t *timer)
     flush_when_due(d, time.now_ms);
     trim_log(d);
     trim_damaged(d);
-    driver_lower_level(d, time.now_ms);
+    driver_follow_places(d);
     d->ticked_ms = uv_now(d->config.loop);
 }
 

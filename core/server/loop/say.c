@@ -65,6 +65,19 @@ void say_recovered(const struct log_recovered *recovered)
     }
 }
 
+void say_migration(bool is_needed, uint32_t level)
+{
+    if (!is_needed) {
+        log_line(LOG_INFO, "server", "msg=\"the data is migrated\" level=%u", (unsigned) level);
+        return;
+    }
+    log_line(LOG_WARN, "server",
+             "msg=\"the data has old formats\" level=%u text=\"this server serves no clients "
+             "until a leader has migrated the data. Start a majority of the servers with this "
+             "version, or run `tidelock upgrade finish` if the others run 0.3.0 or 0.4.0\"",
+             (unsigned) level);
+}
+
 void say_other_level(uint32_t node)
 {
     log_line(LOG_ERROR, "server", "msg=\"this server stops\" says=\"server %u\" why=\"%s\"",

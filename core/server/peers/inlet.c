@@ -159,7 +159,7 @@ void inlet_send_receipt(struct inlet *i)
 
 void inlet_tick(struct inlet *i)
 {
-    if (i->level_newest > LEVEL_FIRST && ++i->silent_ticks > INLET_SILENT_TICKS_MAX + i->context->election_ticks) inlet_close(i);
+    if (i->level_newest != 0 && ++i->silent_ticks > INLET_SILENT_TICKS_MAX + i->context->election_ticks) inlet_close(i);
     if (!i->closing && reassembly_owes_receipt(&i->reassembly))
         reassembly_put_least_receipt(&i->reassembly, out_buf(&i->out));
 }

@@ -70,9 +70,10 @@ void link_close(struct link *l)
 
 /* --- pacing --- */
 
+/* A peer states its level, and takes frames, only once it has joined. */
 static bool is_paced(const struct link *l)
 {
-    return l->state == LINK_UP && l->level_newest >= LEVEL_0_3;
+    return l->state == LINK_UP && l->level_newest != 0;
 }
 
 /* A note must not land inside a partly written frame, or overtake a TLS record. */
@@ -149,7 +150,7 @@ void link_tell_place(struct link *l)
     char dialled[ADDRESS_TEXT_MAX];
     struct wire_place own;
 
-    if (l->state != LINK_UP || l->level_newest <= LEVEL_FIRST) return;
+    if (l->state != LINK_UP || l->level_newest == 0) return;
     l->context->own_place(l->context->peers, &own);
     address_format(&l->address, dialled);
     own.dialled = bytes_str(dialled);

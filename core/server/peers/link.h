@@ -15,7 +15,7 @@
  *     DIALLING, GREETING, UP -> CLOSING [link_close]
  *     CLOSING   -> IDLE [on_closed]
  *
- * WITH TLS it is dialled so. While a cluster moves (access = watch), a server that does not answer
+ * WITH TLS it is dialled so. While a cluster moves (access = permissive), a server that does not answer
  * in TLS is dialled plainly next, unless it has come by TLS itself.
  *
  * A link that is stopped frees itself when the loop has let go of it. */

@@ -98,11 +98,11 @@ void peer_complain_level(struct peer_context *c, const struct wire_hello *theirs
     if (!is_time(c, &c->older_ms)) return;
     log_line(
         LOG_ERROR, "peers",
-        "msg=\"peer refused\" node=%u why=%s text=\"server %u is too old for the cluster's "
-        "data format (its newest format level is %u, and the cluster uses %u): upgrade it "
-        "to the same Tidelock version as this server\"",
+        "msg=\"peer refused\" node=%u why=%s text=\"server %u runs a version that is too "
+        "old to work with this server (its newest format level is %u): upgrade it to the "
+        "same Tidelock version as this server\"",
         (unsigned) theirs->from, error_name(ERR_OTHER_LEVEL), (unsigned) theirs->from,
-        (unsigned) theirs->level_newest, (unsigned) c->identity->level);
+        (unsigned) theirs->level_newest);
 }
 
 void peer_complain_tls(struct peer_context *c, const char *who, const char *why)

@@ -170,7 +170,7 @@ static void know_client(struct peers *p, uint32_t node, struct bytes client)
     p->clients_version++;
 }
 
-/* With `found-or-join` a directory may be lost while the others of a first start are waited for. What
+/* With `bootstrap = auto` a directory may be lost while the others of a first start are waited for. What
  * was noted of it is final once all are known (README.md); so the last one is noted only when the
  * others have been there since it came. */
 static int judge_new_founder(struct peers *p, const struct wire_hello *theirs, char *why)

@@ -361,7 +361,7 @@ static int place_complete(struct config *c, char *why)
     if (c->found_or_join && c->join[0] != '\0') {
         return fail(
             why,
-            "bootstrap = auto (older name: found-or-join) cannot be combined with "
+            "bootstrap = auto cannot be combined with "
             "`join`. Auto mode finds the cluster through `members`, so remove the `join` "
             "setting");
     }
@@ -442,7 +442,7 @@ static int complete(struct config *c, char *why)
     }
     if (c->tls[0] == '\0' && (c->tls_peers[0] != '\0' || c->is_watching)) {
         return fail(why, c->is_watching
-                             ? "access = permissive (older name: watch) requires the "
+                             ? "access = permissive requires the "
                                "`tls` setting. Set `tls`, or use access = open to run "
                                "without TLS"
                              : "the `tls-peers` setting requires the `tls` setting");

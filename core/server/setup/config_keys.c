@@ -68,7 +68,7 @@ static const struct config_key keys[] = {
       "machine. `all` allows every client that can reach the admin port. If `access` is "
       "`closed`, users must also sign in with the key from their access file. Default: "
       "loopback",
-      .set = config_set_admin_inside, .expected = "loopback or all", .alias = "admin-inside" },
+      .set = config_set_admin_inside, .expected = "loopback or all" },
     { "admin-data", CONFIG_SWITCH, "Let the admin page show the contents of nodes, in "
                                    "addition to their names and sizes. Default: no",
       AT(admin_data) },
@@ -140,8 +140,6 @@ static const struct config_key keys[] = {
       "number. The ID is then that number plus 1, so the host tidelock-0 gets ID 1. "
       "Default: new",
       .set = config_set_bootstrap, .expected = "new or auto" },
-    { "found-or-join", CONFIG_SWITCH, "Older name for bootstrap = auto. Default: no",
-      AT(found_or_join) },
     { "learner", CONFIG_SWITCH,
       "Join the cluster as a learner, which replicates the data but does not vote. "
       "Requires the `join` setting. Default: no",
@@ -251,7 +249,7 @@ static const struct config_key keys[] = {
     { "scrub-interval", CONFIG_NUMBER,
       "Number of hours between scrubs. A scrub reads the server's entire state database "
       "and verifies its checksum. The value 0 disables scrubbing. Default: 24",
-      AT(audit_hours), .max = AUDIT_HOURS_MAX, .alias = "audit-hours" },
+      AT(audit_hours), .max = AUDIT_HOURS_MAX },
     { "heartbeat-ms", CONFIG_NUMBER,
       "Interval between the leader's heartbeats. Default: 50", AT(heartbeat_ms), .min = 10,
       .max = 10000 },
@@ -335,7 +333,6 @@ const struct config_key *config_key_find(const char *name)
 {
     for (size_t i = 0; i < KEYS_COUNT; i++) {
         if (strcmp(name, keys[i].name) == 0) return &keys[i];
-        if (keys[i].alias != NULL && strcmp(name, keys[i].alias) == 0) return &keys[i];
     }
     return NULL;
 }
@@ -353,8 +350,7 @@ const char *config_key_nearest(const char *name)
 
 static bool is_named_with(const struct config_key *k, const char *word)
 {
-    return strstr(k->name, word) != NULL ||
-           (k->alias != NULL && strstr(k->alias, word) != NULL);
+    return strstr(k->name, word) != NULL;
 }
 
 /* "50 ms", "7 d", "64M" and "64 MiB", where the key's name says what is counted. MB is
@@ -369,7 +365,7 @@ static bool number_with_unit(const struct config_key *k, const char *value,
                   { "bytes", "K", 1u << 10 }, { "bytes", "KiB", 1u << 10 },
                   { "bytes", "M", 1u << 20 }, { "bytes", "MiB", 1u << 20 },
                   { "bytes", "G", 1u << 30 }, { "bytes", "GiB", 1u << 30 },
-                  { "hours", "h", 1 },        { "hours", "d", 24 } };
+                  { "scrub", "h", 1 },        { "scrub", "d", 24 } };
     const size_t digits = strspn(value, "0123456789");
     const char *unit = value + digits + strspn(value + digits, " ");
     char text[24];
@@ -438,7 +434,7 @@ static const char *units_advice(const struct config_key *k)
     if (is_named_with(k, "bytes"))
         return "; the optional unit is K, M, G, KiB, MiB or GiB, as in 64M";
     if (is_named_with(k, "ms")) return "; the optional unit is ms or s";
-    return is_named_with(k, "hours") ? "; the optional unit is h or d" : "";
+    return is_named_with(k, "scrub") ? "; the optional unit is h or d" : "";
 }
 
 void config_key_mistake(const struct config_key *k, const char *value,
@@ -484,8 +480,5 @@ void config_print_keys(struct buf *out)
     for (size_t i = 0; i < KEYS_COUNT; i++) {
         snprintf(text, sizeof text, "  --%s", keys[i].name);
         put_wrapped(out, text, keys[i].help);
-        if (keys[i].alias == NULL) continue;
-        snprintf(text, sizeof text, "Older name: --%s", keys[i].alias);
-        put_wrapped(out, "", text);
     }
 }

@@ -26,7 +26,6 @@ struct config_key {
     const char *expected;                             /* PARSED: what the value must be */
     /* PARSED: says more in `text`, which has what it must be; or NULL. */
     void (*explain)(const char *value, char text[CONFIG_EXPECTED_MAX]);
-    const char *alias; /* an older name that still works, or NULL */
 };
 
 const struct config_key *config_key_find(const char *name); /* NULL: there is none */

@@ -334,9 +334,8 @@ bool config_set_tls_peers(struct config *c, const char *value)
 
 bool config_set_access(struct config *c, const char *value)
 {
-    static const char *const names[] = { "open", "watch", "closed" };
+    static const char *const names[] = { "open", "permissive", "closed" };
 
-    if (strcasecmp(value, "permissive") == 0) value = names[ACCESS_WATCH];
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strcasecmp(value, names[i]) != 0) continue;
         c->access = (enum access_mode) i;

@@ -209,7 +209,7 @@ static int other_level(const char *path, const char *level, char *why)
     snprintf(why, CONFIG_WHY_MAX,
              "%s: the data has format level %.20s, but this binary supports levels %d to "
              "%d: run the Tidelock version that wrote the data, or a later version",
-             path, level, LEVEL_OLDEST, LEVEL_NEWEST);
+             path, level, LEVEL_FIRST, LEVEL_NEWEST);
     return ERR_OTHER_LEVEL;
 }
 
@@ -289,7 +289,7 @@ static nodes_set ids_of(const struct config *c)
     return ids;
 }
 
-/* Who belongs now is for the cluster to say. With found-or-join the configuration names also those who
+/* Who belongs now is for the cluster to say. With bootstrap = auto the configuration names also those who
  * joined later: it is the same for all, and for those who are to join. */
 static bool fits(const struct config *c, nodes_set configured)
 {

@@ -25,7 +25,6 @@ struct attempt { /* by one connection */
     struct identity_place *place;
     struct connection connection;
     struct buf args, options; /* of the next question */
-    uint64_t level_newest;    /* supported by the server that responded */
     uint64_t number;          /* of the roster to be changed */
     uint64_t lost; /* incarnation of the member that has this server's id; 0: none */
     enum presence lost_presence;
@@ -207,9 +206,6 @@ static void on_joined(void *ctx, int code, const char *message,
 static void ask_to_join(struct attempt *a, uint64_t number)
 {
     const struct config *c = a->config;
-    /* Release 0.1.0 rejects the option. The cluster's level cannot decide this, because a
-     * server that is still catching up reports level 1. */
-    const bool tells_level = a->level_newest > LEVEL_FIRST;
     char peer[ADDRESS_TEXT_MAX], client[ADDRESS_TEXT_MAX];
 
     peer_format(c, peer);
@@ -217,15 +213,13 @@ static void ask_to_join(struct attempt *a, uint64_t number)
     pack_cstr(&a->args, peer);
     pack_cstr(&a->args, client);
     pack_uint(&a->args, a->place->incarnation);
-    if (tells_level) {
-        pack_cstr(&a->options, "level");
-        pack_uint(&a->options, LEVEL_NEWEST);
-    }
+    pack_cstr(&a->options, "level");
+    pack_uint(&a->options, LEVEL_NEWEST);
     pack_cstr(&a->options, "learner");
     pack_bool(&a->options, c->learner);
     pack_cstr(&a->options, "number");
     pack_uint(&a->options, number);
-    ask(a, METHOD_MEMBER_JOIN, 3, 2u + tells_level, on_joined);
+    ask(a, METHOD_MEMBER_JOIN, 3, 3, on_joined);
 }
 
 static void on_removed(void *ctx, int code, const char *message,
@@ -347,7 +341,6 @@ static void on_status(void *ctx, int code, const char *message,
                            "permissions: set `tls` and `access = closed`");
         return;
     }
-    a->level_newest = rpc_uint(rpc_member(result, "level_newest"), LEVEL_FIRST);
     a->lost_presence = presence_of(result, a->config->id_found);
     ask(a, METHOD_MEMBER_LIST, 0, 0, on_list);
 }
@@ -414,8 +407,7 @@ static bool is_worth_another(int code)
 {
     return code == ERR_UNREACHABLE || code == ERR_NO_QUORUM || code == ERR_BUSY ||
            code == ERR_STOPPING || code == ERR_DISK_FULL || code == ERR_BAD_MESSAGE ||
-           code == ERR_UNSAFE_CHANGE || code == ERR_BAD_VERSION || code == ERR_NOT_LEADER ||
-           code == ERR_BAD_OPTION; /* a server of release 0.1.0 */
+           code == ERR_UNSAFE_CHANGE || code == ERR_BAD_VERSION || code == ERR_NOT_LEADER;
 }
 
 int join_ask(struct config *c, struct identity_place *place, char *why)

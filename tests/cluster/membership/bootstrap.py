@@ -1,4 +1,4 @@
-"""bootstrap.py -- with `found-or-join`, a server's flags never change. With an empty directory it
+"""bootstrap.py -- with `bootstrap = auto`, a server's flags never change. With no data it
 bootstraps the cluster, joins the existing cluster, or waits for it.
 
 Method: three initial members. Their directories are deleted while they are down, and they restart
@@ -19,7 +19,7 @@ begin(80)
 
 
 def start(node: int, named: str = "") -> None:
-    initial_members.start(node, "--members", named or members(), "--found-or-join", "yes")
+    initial_members.start(node, "--members", named or members(), "--bootstrap", "auto")
 
 
 def text_of(path: str) -> str:

@@ -124,7 +124,7 @@ def clients_without_a_name_work_while_servers_learn_to_encrypt() -> None:
     for server in servers:
         shutil.copy(os.path.join(own, "server.pem"), server.root + "/etc/tidelock/")
         server.do("chown tidelock: /etc/tidelock/server.pem")
-    restart_each("sed -i 's|access = open|tls = /etc/tidelock/server.pem\\naccess = watch|' "
+    restart_each("sed -i 's|access = open|tls = /etc/tidelock/server.pem\\naccess = permissive|' "
                  + CONFIG)
     servers[0].do("sudo tidelock user add ann --admin --to /etc/tidelock/ann.access")
     shutil.move(servers[0].root + "/etc/tidelock/ann.access", own)
@@ -133,7 +133,7 @@ def clients_without_a_name_work_while_servers_learn_to_encrypt() -> None:
     new = Worker("new", TIDELOCK_ACCESS="web.access")
     print("# the old program has written %d times" % old.end())
     check_suggested_rules()
-    restart_each("sed -i 's/access = watch/access = closed/' " + CONFIG)
+    restart_each("sed -i 's/access = permissive/access = closed/' " + CONFIG)
     print("# the new one %d times" % new.end())
 
 

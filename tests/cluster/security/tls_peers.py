@@ -143,7 +143,7 @@ def a_running_cluster_moves_to_tls_while_a_client_writes() -> None:
         wait_following(node)
     writer = Writer()
     for node in peers:
-        restart(node, "--tls", first, "--access", "watch")
+        restart(node, "--tls", first, "--access", "permissive")
     for node in peers:
         restart(node, "--tls", first, "--access", "open")
     writer.end()
@@ -212,7 +212,7 @@ def a_new_ca_takes_the_old_ones_place_without_a_restart() -> None:
 def the_cluster_moves_back_as_it_came() -> None:
     writer = Writer()
     for node in peers:
-        restart(node, "--tls", used, "--access", "watch")
+        restart(node, "--tls", used, "--access", "permissive")
     for node in peers:
         restart(node)
     writer.end()

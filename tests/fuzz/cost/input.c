@@ -140,12 +140,11 @@ static void start(void)
     shape_choose();
     cluster_start(&(struct cluster_options){ .servers = servers,
                                              .access = ACCESS_CLOSED,
-                                             .level_newest = LEVEL_NEWEST,
                                              .default_shares = input_has_user_limits,
                                              .observer = &ORACLES });
     traffic_start(servers);
     traffic_allow(STEP_WORK);
-    msgpack_prepare(&clients[CLIENT_ADMIN], LEVEL_NEWEST, true);
+    msgpack_prepare(&clients[CLIENT_ADMIN], true);
     steps_prepare();
     neighbour_prepare();
 }

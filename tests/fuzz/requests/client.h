@@ -63,7 +63,7 @@ void damage_send(struct client *c, struct buf *message);
 /* --- msgpack.c --- */
 
 /* Creates the users, their rules and the probe recipes, and raises the format level. */
-void msgpack_prepare(struct client *admin, uint32_t level, bool users);
+void msgpack_prepare(struct client *admin, bool users);
 void msgpack_send(struct client *c, enum method method,
                   struct buf *params); /* frees them */
 void msgpack_send_generated(struct client *c, enum method method);

@@ -355,7 +355,6 @@ static struct replica_config config_of(struct server *n)
         .founders = initial_members(),
         .founding = 1,
         .incarnation = n->id,
-        .level_newest = n->life == 0 ? options.level_newest : LEVEL_NEWEST,
         .level_used = n->level_stored,
         .io = { .ctx = n,
                 .send = io_send,

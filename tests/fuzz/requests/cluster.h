@@ -28,8 +28,6 @@ struct cluster_observer {
 struct cluster_options {
     uint32_t servers;
     enum access_mode access;
-    uint32_t
-        level_newest;    /* the newest format level that servers support until a restart */
     bool small_tree;     /* the tree's size limits are within reach of a few requests */
     bool small_shares;   /* and so are the per-user shares */
     bool default_shares; /* without either, users have no limits */

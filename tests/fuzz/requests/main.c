@@ -37,7 +37,6 @@ static void start(void)
     struct cluster_options o = { .servers = one_in(4) ? 3 : 1 };
 
     o.access = CHOOSE_IN(modes);
-    o.level_newest = one_in(6) ? LEVEL_FIRST + choose(LEVEL_NEWEST) : LEVEL_NEWEST;
     o.small_tree = one_in(16);
     o.small_shares = one_in(3);
     recipes_focus(choose(256));
@@ -50,7 +49,7 @@ static void start(void)
             .server = i,
         };
     }
-    msgpack_prepare(&clients[0], o.level_newest, o.access != ACCESS_OPEN);
+    msgpack_prepare(&clients[0], o.access != ACCESS_OPEN);
 }
 
 static void ensure_connected(struct client *c)

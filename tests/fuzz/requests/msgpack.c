@@ -587,21 +587,9 @@ static void put_recipe(struct client *c, const struct recipe_shipped *recipe)
     cluster_run(RESPONSE_US);
 }
 
-static void raise_level(struct client *c, uint32_t level)
-{
-    for (uint32_t next = cluster_level() + 1; next <= level; next++) {
-        struct buf params = { 0 };
-
-        pack_array(&params, 1);
-        pack_uint(&params, next);
-        send_and_wait(c, METHOD_UPGRADE, &params);
-    }
-}
-
-void msgpack_prepare(struct client *admin, uint32_t level, bool users)
+void msgpack_prepare(struct client *admin, bool users)
 {
     client_connect(admin, true);
-    raise_level(admin, level);
     put_recipe(admin, &PROBE_RECIPES[PROBE_PROBE]);
     if (one_in(2)) send_node(admin, METHOD_CREATE, BYTES_LIT("/a/b"), BYTES_LIT("1"));
     if (one_in(4)) put_recipe(admin, &PROBE_RECIPES[PROBE_TRIGGERS]);

@@ -105,7 +105,7 @@ static inline void service_begin(void)
 {
     fake = (struct fake_service){ .now_ms = 5, .status.level.number = LEVEL_NEWEST };
     config = (struct config){ .id = 1 };
-    service = (struct service){ .config = &config, .names_travel = true };
+    service = (struct service){ .config = &config };
     list_init(&service.conns);
     list_init(&service.wakes);
     kv_overlay_init(&tree, NULL, 7);

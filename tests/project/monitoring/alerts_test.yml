@@ -114,8 +114,8 @@ tests:
     input_series:
       - { series: 'up{job="tidelock", instance="a"}', values: "0x30" }
       - { series: 'up{job="web", instance="w"}', values: "0x30" }
-      - { series: 'tidelock_state_differs{instance="b"}', values: "1x30" }
-      - { series: 'tidelock_clock_off_seconds{instance="c"}', values: "-30x30" }
+      - { series: 'tidelock_state_corrupt{instance="b"}', values: "1x30" }
+      - { series: 'tidelock_clock_offset_seconds{instance="c"}', values: "-30x30" }
     alert_rule_test:
       - eval_time: 20m
         alertname: TidelockServerIsAway
@@ -303,8 +303,8 @@ tests:
       - { series: 'tidelock_log_sync_recent_seconds{instance="a"}', values: "0.001x100 0.2 0.001x500" }
       - { series: 'tidelock_leader_changes_total{job="tidelock", instance="a"}', values: "1x100 2x500" }
       - { series: 'tidelock_loop_stalls_total{instance="a"}', values: "0x600" }
-      - { series: 'tidelock_state_differs{instance="a"}', values: "0x600" }
-      - { series: 'tidelock_clock_off_seconds{instance="a"}', values: "0.1x600" }
+      - { series: 'tidelock_state_corrupt{instance="a"}', values: "0x600" }
+      - { series: 'tidelock_clock_offset_seconds{instance="a"}', values: "0.1x600" }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 1h45m, exp_samples: [] }
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 5h, exp_samples: [] }

@@ -10,8 +10,7 @@
  *     S8  a request takes effect at most once
  *     S9  what a replica says at its start that a slot gave is what it gave
  *     S10 a server that knows its disk to be full takes no new batch from others
- *     S11 a strong read sees every slot that any server had applied when the read began
- *     S12 no message of format level 3 is sent before the cluster is at that level */
+ *     S11 a strong read sees every slot that any server had applied when the read began */
 #include <stdlib.h>
 
 #include "core/base/check.h"
@@ -528,17 +527,6 @@ static bool has_durable_vote(struct world *w, uint32_t node, uint64_t slot, stru
     return false;
 }
 
-/* S12 */
-static void judge_level(struct world *w, const struct server *from, const struct frame *f)
-{
-    const bool is_voted = f->kind == FRAME_PAXOS && f->paxos.kind == PAXOS_VOTED;
-
-    if (!is_voted && (f->kind != FRAME_READ_ASK || f->reign.round == 0)) return;
-    if (replica_status(from->replica).level.number < LEVEL_0_3) {
-        broken(w, "node %u sends %s in a format above its level", from->id, frame_name(f));
-    }
-}
-
 void checks_leaves(struct world *w, struct server *from, struct bytes bytes)
 {
     struct frame f;
@@ -552,7 +540,6 @@ void checks_leaves(struct world *w, struct server *from, struct bytes bytes)
         trace(w, "node %u sends %s number %" PRIu64 " count %u", from->id, frame_name(&f),
               f.number, f.count);
     }
-    judge_level(w, from, &f);
     if (f.kind != FRAME_PAXOS) return;
     if (m->kind == PAXOS_PROMISE || m->kind == PAXOS_PREPARE || m->kind == PAXOS_ACCEPTED) {
         if (ballot_cmp(from->disk.promised_durable, m->ballot) < 0) {

@@ -1,4 +1,4 @@
-/* checks.h -- what must hold after every event, judged by who sees everything (S1 to S12 of
+/* checks.h -- what must hold after every event, judged by who sees everything (S1 to S11 of
  * checks.c). Rooms tell here what happens. */
 #ifndef TESTS_SIM_CHECKS_H
 #define TESTS_SIM_CHECKS_H

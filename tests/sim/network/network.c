@@ -8,7 +8,6 @@
 #include "tests/sim/network/network.h"
 #include "tests/sim/faults/pauses.h"
 #include "tests/sim/network/streams.h"
-#include "tests/sim/operator/upgrades.h"
 #include "tests/sim/world/world.h"
 
 struct held { /* a frame that waits for a write */
@@ -22,7 +21,6 @@ struct flight {
     uint32_t from, to; /* frames outlive their sender's life, as packets do */
     uint64_t from_incarnation, to_incarnation; /* the ends of their connection */
     uint32_t founding;                         /* only who belongs to the same has one */
-    bool to_older;                             /* program: the connection ends with it */
     size_t len;
     uint8_t frame[];
 };
@@ -34,7 +32,6 @@ static void arrive(struct world *w, void *ctx)
 
     if (node_defers(to, arrive, f)) return;
     if (to->up && to->incarnation == f->to_incarnation && to->founding == f->founding &&
-        to->is_older == f->to_older &&
         !w->cut[f->from - 1][f->to - 1]) {
         const struct replica_peer from = { f->from, f->from_incarnation };
 
@@ -56,7 +53,6 @@ static struct flight *flight_new(struct world *w, uint32_t from, uint32_t to,
     f->from_incarnation = w->nodes[from - 1].incarnation;
     f->to_incarnation = w->nodes[to - 1].incarnation;
     f->founding = w->nodes[from - 1].founding;
-    f->to_older = w->nodes[to - 1].is_older;
     memcpy(f->frame, frame.ptr, frame.len);
     return f;
 }
@@ -136,7 +132,6 @@ static void leave(struct server *from, nodes_set to, struct bytes frame)
     checks_leaves(w, from, frame);
     for (uint32_t id = 1; id <= w->options.nodes; id++) {
         if ((to & node_bit(id)) == 0 || w->cut[from->id - 1][id - 1]) continue;
-        if (!upgrades_greeted(from, &w->nodes[id - 1])) continue;
         if (node_dies_here(from)) return; /* some hear it, the others never will */
         if (unlucky(w, w->options.loss_permille, &w->stats.lost)) continue;
         fly(w, from->id, id, frame);

@@ -18,7 +18,6 @@
 #include "tests/sim/runner/life.h"
 #include "tests/sim/workloads/auth_workload.h"
 #include "tests/sim/checks/tenure.h"
-#include "tests/sim/operator/upgrades.h"
 #include "tests/sim/recipes/uses.h"
 #include "tests/sim/workloads/subtree_workload.h"
 #include "tests/sim/workloads/mirror_workload.h"
@@ -174,7 +173,6 @@ static void elect_on_slow_disks(struct world *w)
 
 void life_end(struct world *w)
 {
-    upgrades_end(w);
     faults_heal(w, draw_core(w));
     elect_on_slow_disks(w);
     clients_prove(w);
@@ -204,7 +202,6 @@ void life_run(struct world *w)
     guests_start(w);
     faults_start(w);
     admin_start(w);
-    upgrades_start(w);
     subtree_workload_start(w);
     timer_workload_start(w);
     zookeeper_clients_start(w);

@@ -113,16 +113,6 @@ static void draw_use(uint64_t seed, struct options *o)
     o->use_followed = rng_below(&rng, 2) == 0;
 }
 
-/* A quarter of the seeds begins with programs of the first level, which are exchanged. By a
- * chance of its own, too. */
-static void draw_upgrades(uint64_t seed, struct options *o)
-{
-    struct rng rng;
-
-    rng_init(&rng, seed ^ 0x1e7e1);
-    if (rng_below(&rng, 4) == 0) o->upgrade_gap_ms = between(&rng, 20, 200);
-}
-
 /* A quarter of the seeds. By a chance of its own, too. Programs of the first level know no names, and
  * guests speak to a service that asks for none. */
 static void draw_auth_workload(uint64_t seed, struct options *o)
@@ -130,7 +120,7 @@ static void draw_auth_workload(uint64_t seed, struct options *o)
     struct rng rng;
 
     rng_init(&rng, seed ^ 0x9e091e);
-    o->auth_workload = rng_below(&rng, 4) == 0 && o->upgrade_gap_ms == 0;
+    o->auth_workload = rng_below(&rng, 4) == 0;
     if (o->auth_workload) o->guests = 0;
 }
 
@@ -140,7 +130,7 @@ static void draw_bandwidth(uint64_t seed, struct options *o)
     struct rng rng;
 
     rng_init(&rng, seed ^ 0xba9d);
-    if (rng_below(&rng, 8) != 0 || o->upgrade_gap_ms > 0) return;
+    if (rng_below(&rng, 8) != 0) return;
     o->link_kbit = between(&rng, 10000, 50000);
     o->own_bytes = between(&rng, 1000, 300000);
     o->distance_us = maybe(&rng, rng_below(&rng, 4) == 0 ? 150000 : 40000);
@@ -172,7 +162,6 @@ struct options options_draw(uint64_t seed)
     draw_lease(&rng, &o);
     draw_guests(&rng, &o);
     draw_use(seed, &o);
-    draw_upgrades(seed, &o);
     rng_init(&rng, seed ^ 0x300d);
     o.subtree_workload = rng_below(&rng, 8) == 0;
     if (rng_below(&rng, o.subtree_workload ? 2 : 4) == 0) o.cold_us = between(&rng, 50, 600);
@@ -191,7 +180,7 @@ struct options options_calm(uint64_t seed)
 
     o.faults = 0;
     o.use = USE_NOTHING;
-    o.admin_gap_ms = o.upgrade_gap_ms = o.cold_us = 0;
+    o.admin_gap_ms = o.cold_us = 0;
     o.link_kbit = o.own_bytes = o.distance_us = 0;
     o.subtree_workload = o.auth_workload = false;
     o.timer_workload = o.listings = false;
@@ -218,10 +207,10 @@ void options_print(const struct options *o)
     printf("%u ms of faults, one every %u ms; of 1000 frames %u lost, %u doubled, %u late, "
            "%s; flight to %u us, sync to %u us, cold reads of %u us, "
            "clocks off by up to %u permille, leases of "
-           "%u ms, programs exchanged every %u ms%s\nfaults:",
+           "%u ms%s\nfaults:",
            o->life_ms, o->fault_gap_ms, o->loss_permille, o->double_permille,
            o->slow_permille, o->ordered ? "in order" : "out of order", o->flight_us,
-           o->sync_us, o->cold_us, o->drift_permille, o->lease_ms, o->upgrade_gap_ms,
+           o->sync_us, o->cold_us, o->drift_permille, o->lease_ms,
            o->auth_workload ? "; users with names and rules" : "");
     for (uint32_t kind = 0; kind < FAULT_KINDS; kind++) {
         if ((o->faults >> kind & 1) != 0) printf(" %s", fault_name(kind));

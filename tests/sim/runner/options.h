@@ -89,7 +89,6 @@ struct options {
     uint32_t own_bytes;      /* that clients write into their own nodes; 0 = a few */
     uint32_t log_slots;      /* that are kept below the flushed ones; 0 = all */
     uint32_t drift_permille; /* how far a clock's rate may be off */
-    uint32_t upgrade_gap_ms; /* between exchanges of programs; 0 = there are none */
     uint32_t lead_priorities[SIM_NODES_MAX]; /* by id - 1 */
     uint32_t lease_ms;       /* of leaders; 0 = every read asks a quorum */
 };

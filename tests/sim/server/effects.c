@@ -10,7 +10,6 @@
 #include "tests/sim/server/front.h"
 #include "tests/sim/network/network.h"
 #include "tests/sim/network/streams.h"
-#include "tests/sim/operator/upgrades.h"
 #include "tests/sim/workloads/auth_workload.h"
 #include "tests/sim/workloads/subtree_workload.h"
 #include "tests/sim/workloads/mirror_workload.h"
@@ -120,7 +119,7 @@ static void io_answer(void *ctx, uint64_t tag, int code, struct bytes result)
         scenario_requests_answer(n->world, tag, code, result);
     } else if (subtree_workload_owns(tag)) {
         subtree_workload_answer(n->world, tag, code, result);
-    } else if (!upgrades_own(tag) && !timer_workload_owns(tag) && !mirror_workload_owns(tag)) {
+    } else if (!timer_workload_owns(tag) && !mirror_workload_owns(tag)) {
         clients_answer(n, tag, code, result);
     }
 }
@@ -196,7 +195,7 @@ static void io_level(void *ctx, uint32_t level)
 {
     struct server *n = ctx;
 
-    if (!n->dying) upgrades_stores(n, level);
+    if (!n->dying) n->level_stored = level;
 }
 
 static void io_stop(void *ctx, uint64_t slot, const char *why)

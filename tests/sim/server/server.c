@@ -15,7 +15,6 @@
 #include "tests/sim/faults/pauses.h"
 #include "tests/sim/workloads/auth_workload.h"
 #include "tests/sim/server/snapshots.h"
-#include "tests/sim/operator/upgrades.h"
 #include "tests/sim/world/world.h"
 
 /* --- its clock --- */
@@ -85,7 +84,9 @@ static void tick(struct world *w, void *ctx)
     replica_listens(n->replica, front_listens(n));
     tick_if_due(n);
     admin_tick(n);
-    upgrades_tick(n);
+    for (uint32_t id = 1; id <= w->options.nodes; id++) {
+        if (id != n->id) (void) replica_speaks(n->replica, id, LEVEL_NEWEST);
+    }
     node_soon(n); /* clients have work for a turn, whatever is due */
     world_at(w, 1000 * TICK_MS + rng_below(&w->rng, 1000), tick, e);
 }
@@ -135,7 +136,6 @@ static void write_behind(struct server *n)
 {
     kv_overlay_move(&n->applied, &n->flushed, 0);
     sim_trim(n, machine_slot(replica_machine(n->replica)));
-    upgrades_flushed(n, machine_slot(replica_machine(n->replica)));
 }
 
 void node_chill(struct server *n, uint32_t read_us)
@@ -186,7 +186,6 @@ static struct replica_config config_of(struct server *n, uint64_t boot)
         .founders = admin_founders(n),
         .founding = 1, /* as driver_founding() */
         .incarnation = n->incarnation,
-        .level_newest = upgrades_newest(n),
         .level_used = n->level_stored,
         .placement = { .lead_priority = w->options.lead_priorities[n->id - 1] },
         .io = effects_of(n),
@@ -241,8 +240,8 @@ static void greet(struct server *n)
         if (w->cut[id - 1][n->id - 1] || w->cut[n->id - 1][id - 1]) continue;
         if (!meets(n, peer)) broken(w, "node %u refuses one that it never met", n->id);
         refused |= !meets(peer, n);
-        upgrades_greet(n, peer);
-        upgrades_greet(peer, n);
+        (void) replica_speaks(n->replica, peer->id, LEVEL_NEWEST);
+        (void) replica_speaks(peer->replica, n->id, LEVEL_NEWEST);
         judge(n, peer);
         judge(peer, n);
     }
@@ -269,7 +268,6 @@ void node_start(struct server *n)
 
     CHECK(!n->up);
     n->zxid_told = 0;
-    memset(n->greeted, 0, sizeof n->greeted);
     w->stats.restarts += n->life > 0;
     if (n->state_damaged || !disk_recover(w, n->id, &kept)) {
         trace(w, "node %u finds its memory damaged and stays away", n->id);

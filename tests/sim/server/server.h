@@ -51,14 +51,12 @@ struct server {
     struct cpu_time_clock work;
     uint64_t zxid_told; /* of the last transaction told of in this life; 0 = none yet */
     bool told_full;     /* its replica was told that the disk is */
-    uint64_t greeted[SIM_NODES_MAX]; /* by id - 1: the life of who greeted it last, + 1 */
 
     /* What outlives it. */
     struct disk disk;
     struct slot_memory *slots; /* by slot, as in the log */
     uint64_t trimmed;          /* up to here it holds nothing any more */
     uint32_t level_stored;     /* the highest of what is on its disk; 0 = the first */
-    bool is_older;             /* its program: upgrades.h */
     struct memory_store store; /* snapshots */
     struct kv_overlay flushed; /* on disk */
     struct cold_disk cold;     /* ... as the loop reads it */

@@ -22,7 +22,6 @@ struct stats { /* only counts: main.c adds them up as an array */
     uint64_t grants, guarded, guards_refused, installs, rosters, joins, spared, virtual_ms;
     uint64_t applied_early, reads_behind_early, peer_confirmed;
     uint64_t uses, uses_withdrawn, uses_died;
-    uint64_t exchanged, levels;
     uint64_t zookeeper_writes, zookeeper_resumes;
     uint64_t judged, not_permitted;
     uint64_t mirror_reads, mirror_leases, mirror_recalls;

@@ -87,7 +87,6 @@ void world_init(struct world *w, const struct options *o)
     tenure_init(w);
     for (uint32_t id = 1; id <= o->nodes; id++) node_init(&w->nodes[id - 1], w, id);
     for (uint32_t id = 1; id <= o->nodes; id++)
-        w->nodes[id - 1].is_older = o->upgrade_gap_ms > 0;
     admin_init(w);
     subtree_workload_init(w);
     timer_workload_init(w);

@@ -40,8 +40,6 @@ struct world {
     uint32_t latest_leader;
     nodes_set healed;  /* 0 while faults strike; then those that must get on */
     bool some_dying;
-    uint32_t level_asked; /* the highest that the operator asked for: upgrades.h */
-    uint64_t level_asks;
     struct client *clients;
     struct shared *shared; /* by all clients */
     struct checks *checks;

@@ -206,11 +206,6 @@ static void each_mistake_has_its_own_message(void)
     LACKS(mistake("allow"), "in the rules of");
     STR(mistake("allow read \"/a\\\xc2\xa0\" # \xc2\xa0"), "");
     STR(mistake("allow read /\"a #\" # \"\nallow read /a#b\nallow read /a/*"), "");
-    source.before_level_3 = true;
-    HAS(mistake("allow r.f /"), "`r.f` requires format level 3");
-    HAS(mistake("allow own r /"), "`own` requires format level 3");
-    STR(mistake("allow r /"), "");
-    source.before_level_3 = false;
 }
 
 static void a_reader_returns_each_rule_without_spaces_or_leftovers(void)

@@ -541,13 +541,10 @@ static void changing_what_controls_acls_needs_admin(void)
 {
     start("allow read write /");
     t.who = check(ANN, "");
-    for (t.level = 2; t.level <= 3; t.level++) {
-        IS(tx_ask(&t, PERMISSION_READ, BYTES_LIT(ACL_SUPERUSER_NODE)), 0);
-        IS(tx_ask(&t, PERMISSION_WRITE, BYTES_LIT("/zookeeper/other")), 0);
-        IS(tx_ask(&t, PERMISSION_WRITE, BYTES_LIT(ACL_SUPERUSER_NODE)), ERR_NOT_PERMITTED);
-        IS(tx_ask(&t, PERMISSION_WRITE, BYTES_LIT("/zookeeper/.acl/1")),
-           t.level == 3 ? ERR_NOT_PERMITTED : 0);
-    }
+    IS(tx_ask(&t, PERMISSION_READ, BYTES_LIT(ACL_SUPERUSER_NODE)), 0);
+    IS(tx_ask(&t, PERMISSION_WRITE, BYTES_LIT("/zookeeper/other")), 0);
+    IS(tx_ask(&t, PERMISSION_WRITE, BYTES_LIT(ACL_SUPERUSER_NODE)), ERR_NOT_PERMITTED);
+    IS(tx_ask(&t, PERMISSION_WRITE, BYTES_LIT("/zookeeper/.acl/1")), ERR_NOT_PERMITTED);
     stop();
 }
 

@@ -19,11 +19,9 @@ static bool is_recipe(void *ctx, struct bytes name)
            !bytes_equal(name, BYTES_LIT("shop.typo"));
 }
 
-static bool rejected(const char *text, bool before_level_3, const char *reason)
+static bool rejected(const char *text, const char *reason)
 {
-    const struct rules_source source = { .is_recipe = is_recipe,
-                                         .text_of = text_of,
-                                         .before_level_3 = before_level_3 };
+    const struct rules_source source = { .is_recipe = is_recipe, .text_of = text_of };
     struct buf why = { 0 };
     const bool good = rules_check(bytes_str(text), BYTES_LIT("pay"), &source, &why);
 
@@ -37,7 +35,7 @@ static bool rejected(const char *text, bool before_level_3, const char *reason)
 static void use(const char *text)
 {
     rules_free(rules);
-    OK(!rejected(text, false, ""));
+    OK(!rejected(text, ""));
     rules = rules_new(bytes_str(text), BYTES_LIT("pay"),
                       &(struct rules_source){ .text_of = text_of });
 }
@@ -149,15 +147,13 @@ static void no_own_rule_covers_the_timers_of_a_built_in_recipe(void)
 
 static void rules_that_would_not_do_what_they_say_are_rejected(void)
 {
-    OK(rejected("allow own /apps", false, "has no recipe names after it"));
-    OK(rejected("allow read own mail /apps", false, "`own` is misplaced"));
-    OK(rejected("allow own mail read /apps", false, "a separate rule"));
-    OK(rejected("allow own *_mail /apps", false, "a prefix such as"));
-    OK(rejected("allow own mail /tidelock", false, "reserved"));
-    OK(rejected("deny own mail /apps", false, "cannot be used in a deny rule"));
-    OK(rejected("deny shop.typo /shop", false, "is not a function"));
-    OK(rejected("allow own mail /apps", true, "upgrade finish"));
-    OK(rejected("deny shop.buy /shop", true, "upgrade finish"));
+    OK(rejected("allow own /apps", "has no recipe names after it"));
+    OK(rejected("allow read own mail /apps", "`own` is misplaced"));
+    OK(rejected("allow own mail read /apps", "a separate rule"));
+    OK(rejected("allow own *_mail /apps", "a prefix such as"));
+    OK(rejected("allow own mail /tidelock", "reserved"));
+    OK(rejected("deny own mail /apps", "cannot be used in a deny rule"));
+    OK(rejected("deny shop.typo /shop", "is not a function"));
 }
 
 static void removing_one_name_leaves_an_own_rule_with_the_others(void)

@@ -204,16 +204,6 @@ static void the_servers_own_names_are_nobodys(void)
     end();
 }
 
-static void nothing_of_it_is_written_before_level_2(void)
-{
-    begin_at(1);
-    const uint64_t tag = submit(0, id(0, 0), add("web", 1));
-
-    IS(code(tag), ERR_NOT_ALL_READY);
-    OK(!rig_exists(&g, "/tidelock/access"));
-    end();
-}
-
 static void a_session_belongs_to_the_name_that_opened_it(void)
 {
     struct request open = { .kind = REQUEST_SESSION_OPEN,
@@ -255,25 +245,6 @@ static void a_session_records_its_key_from_level_3_on(void)
         IS(session_key(applied(), session), level == 3 ? key : 0);
         end();
     }
-}
-
-static void a_closed_cluster_is_not_rolled_back_to_a_level_without_users(void)
-{
-    const struct request q = { .kind = REQUEST_LEVEL,
-                               .by = PRINCIPAL_ADMIN,
-                               .level.number = 1 };
-
-    begin_at(2);
-    resolver_peers(g.resolver, &(struct resolver_peers){ .newest = LEVEL_NEWEST });
-    for (int closed = 1; closed >= 0; closed--) {
-        g.resolver->permissions.mode = closed ? ACCESS_CLOSED : ACCESS_OPEN;
-        const uint64_t tag = rig_submit(&g, &q);
-
-        rig_settle(&g);
-        IS(code(tag), closed ? ERR_BAD_PARAMS : 0);
-        IS(g.machine.level.number, closed ? 2 : 1);
-    }
-    end();
 }
 
 static void only_an_administrator_changes_the_level(void)
@@ -407,10 +378,8 @@ int main(void)
     TEST(a_user_goes_with_all_keys);
     TEST(a_key_may_end_by_itself);
     TEST(the_servers_own_names_are_nobodys);
-    TEST(nothing_of_it_is_written_before_level_2);
     TEST(a_session_belongs_to_the_name_that_opened_it);
     TEST(a_session_records_its_key_from_level_3_on);
-    TEST(a_closed_cluster_is_not_rolled_back_to_a_level_without_users);
     TEST(only_an_administrator_changes_the_level);
     TEST(the_certificate_of_an_expired_key_can_be_given_to_another_user);
     TEST(removing_a_key_leaves_a_certificate_that_names_another_key);

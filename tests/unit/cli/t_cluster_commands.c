@@ -326,13 +326,11 @@ static void a_server_that_did_not_respond_has_no_level(void)
     IS(elapsed_ms(), 0);
 }
 
-static void nothing_is_requested_if_the_level_stays_or_the_leader_knows_no_levels(void)
+static void nothing_is_requested_if_the_level_stays_or_would_fall(void)
 {
     begin_upgrade(1, 1);
     IS(run_command(command_upgrade_finish), CLI_OK);
-    IS(run_command(command_upgrade_rollback), CLI_OK);
-    STR(fake.trace, "probe 1000;probe 1000;");
-    fake.servers[2].level = 2;
+    STR(fake.trace, "probe 1000;");
     OK(run_command(command_upgrade_rollback) != CLI_OK);
     LACKS(fake.trace, "open");
 }
@@ -395,7 +393,7 @@ int main(void)
     TEST(each_attempt_takes_at_most_two_seconds_of_the_timeout);
     TEST(a_temporary_error_is_retried_until_the_timeout);
     TEST(a_server_that_did_not_respond_has_no_level);
-    TEST(nothing_is_requested_if_the_level_stays_or_the_leader_knows_no_levels);
+    TEST(nothing_is_requested_if_the_level_stays_or_would_fall);
     TEST(a_leader_that_answers_is_not_blamed_for_a_rejection);
     TEST(status_counts_and_lists_only_the_servers_of_the_cluster);
     TEST(a_transfer_succeeds_only_if_the_wanted_server_takes_over);

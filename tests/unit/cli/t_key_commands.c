@@ -14,7 +14,6 @@
 
 static char directory[200];
 static const char *ca;
-static uint64_t level_newest;
 
 /* The real function keeps the access file until the process exits. */
 void __wrap_credentials_take(struct options *o)
@@ -24,11 +23,9 @@ void __wrap_credentials_take(struct options *o)
 
 static void respond(const struct client_request *request, struct buf *result)
 {
-    pack_map(result, 4);
+    pack_map(result, 3);
     pack_cstr(result, "number");
     pack_uint(result, 4);
-    pack_cstr(result, "level_newest");
-    pack_uint(result, level_newest);
     pack_cstr(result, "key");
     pack_cstr(result, KEY);
     pack_cstr(result, "ca");
@@ -85,25 +82,6 @@ static void the_cert_commands_release_each_key(void)
     end();
 }
 
-static void the_first_user_waits_five_seconds_for_servers_that_support_level_2(void)
-{
-    begin();
-    for (int i = 0; i < FAKE_CODES; i += 2) fake.ask_codes[i] = ERR_NOT_ALL_READY;
-    fake.ask_codes[FAKE_CODES - 1] = ERR_NOT_ALL_READY;
-    level_newest = 1;
-    IS(run(command_user_add, "ann", NULL), report_exit_of(ERR_NOT_ALL_READY));
-    IS(elapsed_ms(), 5000);
-    OK(strstr(fake.trace, "upgrade") == NULL && access("ann.access", F_OK) != 0);
-    level_newest = 2;
-    memset(fake.ask_codes + 1, 0, sizeof fake.ask_codes - sizeof *fake.ask_codes);
-    give_flag(FLAG_QUIET, NULL);
-    IS(run(command_user_add, "ann", NULL), CLI_OK);
-    HAS(fake.trace, "status 1000;upgrade 1000;user.add write 1000;user.list 1000;close;");
-    LACKS(fake.err, "level");
-    IS(elapsed_ms(), 5000);
-    end();
-}
-
 static void refresh_keeps_the_file_unless_the_cluster_sends_usable_cas(void)
 {
     begin();
@@ -129,7 +107,6 @@ static void refresh_keeps_the_file_unless_the_cluster_sends_usable_cas(void)
 int main(void)
 {
     TEST(the_cert_commands_release_each_key);
-    TEST(the_first_user_waits_five_seconds_for_servers_that_support_level_2);
     TEST(refresh_keeps_the_file_unless_the_cluster_sends_usable_cas);
     return tap_done();
 }

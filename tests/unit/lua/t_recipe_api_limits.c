@@ -163,8 +163,6 @@ static void later_checks_its_delay_its_function_and_its_arguments(void)
                                  .args = BYTES_LIT("\xc0") },
                 &r);
     IS(r.code, ERR_READ_ONLY);
-    t.resolver->level.number = LEVEL_0_2;
-    HAS(result_of(start_call(session, "r", "f")), "require format level 3");
     end();
 }
 

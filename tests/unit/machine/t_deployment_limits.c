@@ -59,9 +59,6 @@ static void a_source_must_match_the_version_of_its_data(void)
                      "migrate = 'f' } }, f = type }"),
         "has no migration to version 4. Add the missing migration: the recipe's `on` "
         "table needs one for each newer version up to 5");
-    IS(put_source("s", OLD), 0);
-    t.resolver->level.number = LEVEL_FIRST;
-    HAS(replace("s", migration("")), "migrations require level 2");
     end();
 }
 

@@ -40,6 +40,14 @@ static int ask(uint32_t level)
     return code(tag);
 }
 
+static void raise_to(uint32_t level)
+{
+    resolver_found(g.resolver, NULL,
+                   &(struct format_version){ .number = level, .founding = FOUNDING },
+                   g.now);
+    rig_settle(&g);
+}
+
 /* Returns the version byte of a new batch. */
 static unsigned batch_version(void)
 {
@@ -55,76 +63,6 @@ static bool has_cell(void)
     struct bytes cell;
 
     return kv_get(&g.store.view, BYTES_LIT("mlevel"), &cell);
-}
-
-static void level_1_stores_no_level(void)
-{
-    three_servers(7, 7);
-    IS(g.machine.level.number, 1);
-    IS(batch_version(), 2);
-    OK(!has_cell());
-    end();
-}
-
-static void the_level_waits_for_the_last_server(void)
-{
-    struct request q = { .kind = REQUEST_LEVEL, .level = { .number = 2 } };
-
-    three_servers(3, 5);
-    const uint64_t tag = rig_submit(&g, &q);
-    rig_settle(&g);
-    IS(code(tag), ERR_NOT_ALL_READY);
-    STR(message(tag),
-        "not_all_ready: server 2 runs an older version, server 3 cannot be reached");
-    IS(g.machine.level.number, 1);
-    IS(batch_version(), 2);
-    OK(!has_cell());
-    end();
-}
-
-static void with_all_of_them_it_rises_and_what_follows_is_written_so(void)
-{
-    three_servers(7, 7);
-    IS(ask(2), 0);
-    IS(g.machine.level.number, 2);
-    OK(g.machine.level.founding == FOUNDING);
-    OK(has_cell());
-    IS(batch_version(), 3);
-    IS(ask(2), 0); /* a retry succeeds */
-    IS(g.machine.level.number, 2);
-    end();
-}
-
-static void the_way_back_leaves_nothing_of_it_in_the_state(void)
-{
-    three_servers(7, 7);
-    IS(ask(2), 0);
-    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
-    IS(ask(1), 0);
-    OK(!has_cell());
-    IS(batch_version(), 2);
-    end();
-}
-
-static void a_level_that_nobody_speaks_is_refused(void)
-{
-    three_servers(7, 7);
-    IS(ask(3), ERR_BAD_PARAMS);
-    for (uint32_t level = 2; level <= LEVEL_NEWEST; level++) IS(ask(level), 0);
-    IS(ask(LEVEL_NEWEST + 1), ERR_BAD_PARAMS);
-    end();
-}
-
-static void level_3_cannot_be_rolled_back(void)
-{
-    three_servers(7, 7);
-    IS(ask(2), 0);
-    IS(ask(3), 0);
-    OK(g.machine.level.founding == FOUNDING);
-    IS(ask(2), 0); /* the set-up step of release 0.2 */
-    IS(ask(1), ERR_BAD_PARAMS);
-    IS(g.machine.level.number, 3);
-    end();
 }
 
 static void a_batch_of_a_later_level_is_no_damage(void)
@@ -169,7 +107,7 @@ static void a_recovery_is_counted_from_the_second_level_on(void)
     machine_refound(&g.twin, &roster, g.twin.zxid + 1);
     resolver_stop(g.resolver);
     resolver_start(g.resolver, g.now.now_ms);
-    IS(ask(2), 0);
+    raise_to(2);
     machine_refound(&g.machine, &roster, g.machine.zxid + 1);
     IS(g.machine.level.recoveries, 1);
     OK(g.machine.level.founding == FOUNDING);
@@ -196,46 +134,27 @@ static void a_refusal_names_each_server_that_is_not_ready(void)
     end();
 }
 
-static void the_level_moves_by_one_within_what_the_leader_supports(void)
+static void the_level_rises_by_one_within_what_the_leader_supports_and_never_falls(void)
 {
     three_servers(7, 7);
-    HAS(refusal_of(3, ERR_BAD_PARAMS),
-        "from format level 1 to the requested level: only the next or the previous level "
-        "is allowed. The leader supports levels 1 to ");
-    IS(ask(2), 0);
-    resolver_peers(g.resolver, &(struct resolver_peers){ 7, 7, 2 });
-    HAS(refusal_of(3, ERR_BAD_PARAMS),
-        "from format level 2 to the requested level: only the next or the previous level "
-        "is allowed. The leader supports levels 1 to 2");
-    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
-    IS(ask(1), 0);
-    OK(g.machine.level.number == 1 && g.machine.level.founding == 0);
-    resolver_peers(g.resolver, &(struct resolver_peers){ 7, 7, LEVEL_NEWEST });
-    IS(ask(2), 0);
-    STR(refusal_of(3, 0), "");
-    IS(ask(2), 0);
-    OK(g.machine.level.number == 3 && g.machine.level.founding == FOUNDING);
-    HAS(refusal_of(1, ERR_BAD_PARAMS),
-        "format level 3 cannot be rolled back: to run an older version");
+    HAS(refusal_of(3, ERR_BAD_PARAMS), "only the next level is allowed");
+    raise_to(LEVEL_NEWEST);
+    HAS(refusal_of(LEVEL_NEWEST + 1, ERR_BAD_PARAMS), "the leader supports levels up to");
+    HAS(refusal_of(LEVEL_NEWEST - 1, ERR_BAD_PARAMS), "cannot be rolled back");
+    IS(ask(LEVEL_NEWEST), 0); /* a retry succeeds */
+    OK(g.machine.level.number == LEVEL_NEWEST && g.machine.level.founding == FOUNDING);
     end();
 }
 
-static void a_cluster_that_enforces_access_rules_is_not_rolled_back_to_level_1(void)
+static void a_state_needs_migration_until_its_level_is_raised(void)
 {
     three_servers(7, 7);
-    IS(ask(2), 0);
-    g.resolver->permissions.mode = ACCESS_CLOSED;
-    HAS(refusal_of(1, ERR_NOT_PERMITTED), "requires the `admin` permission");
-    const uint64_t tag = rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL,
-                                                           .by = PRINCIPAL_ADMIN,
-                                                           .level.number = 1 });
-
-    rig_settle(&g);
-    IS(code(tag), ERR_BAD_PARAMS);
-    HAS(message(tag), "First restart the servers with `access = open`");
-    IS(g.machine.level.number, 2);
-    g.resolver->permissions.mode = ACCESS_WATCH;
-    IS(ask(1), 0);
+    OK(g.machine.needs_migration && !has_cell());
+    raise_to(LEVEL_SERVED - 1);
+    OK(g.machine.needs_migration);
+    raise_to(LEVEL_SERVED);
+    OK(!g.machine.needs_migration && has_cell());
+    IS(batch_version(), 4);
     end();
 }
 
@@ -257,45 +176,14 @@ static void a_member_that_has_never_started_does_not_delay_an_upgrade(void)
     end();
 }
 
-static void a_request_for_the_current_level_changes_nothing_and_the_cluster_id_stays(void)
-{
-    three_servers(7, 7);
-    IS(ask(1), 0);
-    OK(!has_cell());
-    IS(ask(2), 0);
-    STR(refusal_of(3, 0), "");
-    STR(refusal_of(3, 0), "");
-    OK(g.machine.level.founding == FOUNDING);
-    end();
-}
-
-static void a_rollback_to_level_1_forgets_the_recoveries(void)
-{
-    three_servers(7, 7);
-    IS(ask(2), 0);
-    g.resolver->level.recoveries = 1;
-    IS(ask(1), 0);
-    IS(ask(2), 0);
-    IS(g.machine.level.recoveries, 0);
-    end();
-}
-
 int main(void)
 {
-    TEST(level_1_stores_no_level);
-    TEST(the_level_waits_for_the_last_server);
-    TEST(with_all_of_them_it_rises_and_what_follows_is_written_so);
-    TEST(the_way_back_leaves_nothing_of_it_in_the_state);
-    TEST(a_level_that_nobody_speaks_is_refused);
-    TEST(level_3_cannot_be_rolled_back);
     TEST(a_batch_of_a_later_level_is_no_damage);
     TEST(a_change_of_the_level_stands_in_no_batch_of_the_first);
     TEST(a_recovery_is_counted_from_the_second_level_on);
     TEST(a_refusal_names_each_server_that_is_not_ready);
-    TEST(the_level_moves_by_one_within_what_the_leader_supports);
-    TEST(a_cluster_that_enforces_access_rules_is_not_rolled_back_to_level_1);
+    TEST(the_level_rises_by_one_within_what_the_leader_supports_and_never_falls);
+    TEST(a_state_needs_migration_until_its_level_is_raised);
     TEST(a_member_that_has_never_started_does_not_delay_an_upgrade);
-    TEST(a_request_for_the_current_level_changes_nothing_and_the_cluster_id_stays);
-    TEST(a_rollback_to_level_1_forgets_the_recoveries);
     return tap_done();
 }

@@ -33,31 +33,6 @@ static void the_small_results_of_many_sessions_do_not_use_up_a_full_disk(void)
     end();
 }
 
-static void nor_do_the_results_of_a_session_below_format_level_3(void)
-{
-    enum { BYTES = 500000, FITTING = FULL_GROWTH_BYTES_MAX / BYTES + 1 };
-    const struct want get = { .kind = WANT_GET, .path = BYTES_LIT("/value") },
-                      stat = { .kind = WANT_STAT, .path = BYTES_LIT("/value") };
-    static char value[BYTES];
-    uint64_t seq = 1;
-
-    rig_init_at_level(&g, 1, NULL, LEVEL_0_2);
-    add_users();
-    put("/value", memset(value, 'x', BYTES - 1));
-    put("/small", "");
-    const uint64_t session = rig_open(&g);
-
-    resolver_full(g.resolver, true);
-    while (seq <= FITTING)
-        IS(code_of(rig_want(&g, (struct rig_id){ session, seq++ }, &get)), 0);
-    IS(code_of(rig_want(&g, (struct rig_id){ session, seq++ }, &get)), ERR_DISK_FULL);
-    IS(code_of(rig_want(&g, (struct rig_id){ session, seq++ }, &stat)), ERR_DISK_FULL);
-    IS(code_of(rig_delete(&g, (struct rig_id){ session, seq }, "/small")), 0);
-    g.ack = seq;
-    IS(code_of(rig_want(&g, (struct rig_id){ session, seq + 1 }, &stat)), 0);
-    end();
-}
-
 static void nor_do_the_small_results_of_resent_requests(void)
 {
     enum { REQUESTS = 9000, BYTES = 150 };
@@ -236,7 +211,6 @@ static void it_begins_again_when_the_claims_have_expired(void)
 int main(void)
 {
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
-    TEST(nor_do_the_results_of_a_session_below_format_level_3);
     TEST(nor_do_the_small_results_of_resent_requests);
     TEST(short_paths_cannot_be_traded_for_long_ones_without_end);
     TEST(nor_empty_nodes_for_data);

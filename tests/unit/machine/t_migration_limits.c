@@ -215,35 +215,31 @@ static void a_stamp_records_the_restored_version_and_the_last_success(void)
 {
     const struct bytes r = BYTES_LIT("r");
 
-    for (uint32_t level = LEVEL_0_2; level <= LEVEL_0_3; level++) {
-        begin();
-        t.resolver->level.number = level;
-        IS(put_source("r", OLD), 0);
-        const struct node first = node_at(path_of("r"));
+    begin();
+    IS(put_source("r", OLD), 0);
+    const struct node first = node_at(path_of("r"));
 
-        for (int i = 0; i < 2; i++) {
-            trial_advance(&t, 10);
-            IS(put_source("r", migration("error('planned')")), 0);
-            const struct recipe_stamp s = recipe_stamp_read(trial_view(&t), r);
+    for (int i = 0; i < 2; i++) {
+        trial_advance(&t, 10);
+        IS(put_source("r", migration("error('planned')")), 0);
+        const struct recipe_stamp s = recipe_stamp_read(trial_view(&t), r);
 
-            OK(s.source_mzxid == node_at(path_of("r")).mzxid &&
-               s.source_zxid == first.mzxid && s.source_ms == (uint64_t) first.mtime);
-            OK(s.source_czxid == 0 &&
-               s.version_mzxid == node_at(SCRIPT_VERSIONS "/r").mzxid);
-            STR(data(SCRIPT_VERSIONS "/r"), level == LEVEL_0_2 ? "1" : "none");
-            IS(recipe_migrated_zxid(trial_view(&t), r), 0);
-        }
-        IS(put_source("r", migration("")), 0);
-        const uint64_t migrated = recipe_migrated_zxid(trial_view(&t), r);
-
-        OK(migrated > node_at(SCRIPT_VERSIONS "/r").mzxid);
-        IS(put_source("r", "return { on = { { version = 3, migrate = 'f' }, { version = 4, "
-                           "migrate = 'g' } }, f = function() end, g = error }"),
-           0);
-        STR(data(SCRIPT_VERSIONS "/r"), "2");
-        IS(recipe_migrated_zxid(trial_view(&t), r), migrated);
-        end();
+        OK(s.source_mzxid == node_at(path_of("r")).mzxid && s.source_zxid == first.mzxid &&
+           s.source_ms == (uint64_t) first.mtime);
+        OK(s.source_czxid == 0 && s.version_mzxid == node_at(SCRIPT_VERSIONS "/r").mzxid);
+        STR(data(SCRIPT_VERSIONS "/r"), "none");
+        IS(recipe_migrated_zxid(trial_view(&t), r), 0);
     }
+    IS(put_source("r", migration("")), 0);
+    const uint64_t migrated = recipe_migrated_zxid(trial_view(&t), r);
+
+    OK(migrated > node_at(SCRIPT_VERSIONS "/r").mzxid);
+    IS(put_source("r", "return { on = { { version = 3, migrate = 'f' }, { version = 4, "
+                       "migrate = 'g' } }, f = function() end, g = error }"),
+       0);
+    STR(data(SCRIPT_VERSIONS "/r"), "2");
+    IS(recipe_migrated_zxid(trial_view(&t), r), migrated);
+    end();
 }
 
 static const char *bindings_of(const char *recipe)
@@ -268,24 +264,21 @@ static void triggers_that_the_new_source_lacks_have_placeholders_until_the_end(v
         want(WANT_SET, SCRIPT_DIRECTORY "/s", OLD)
     };
 
-    for (uint32_t level = LEVEL_0_2; level <= LEVEL_0_3; level++) {
-        begin();
-        t.resolver->level.number = level;
-        for (int i = 0; i < 2; i++) {
-            IS(put_source(i == 0 ? "r" : "s",
-                          "return { f = function() end, on = { { path = '/a', react = 'f' "
-                          "}, { path = '/a', validate = 'f' },"
-                          "{ path = '/b', react = 'f' }, { every = 60000, run = 'f' } } }"),
-               0);
-        }
-        t.rounds_max = 1;
-        IS(answer(send_wants(put, 2))->code, 0);
-        STR(bindings_of("r"), level == LEVEL_0_3 ? "/a=g ?/a=- /b=- " : "/a=g ");
-        finish_migration("r", "/end");
-        STR(bindings_of("r"), "/a=g ");
-        STR(data(SCRIPT_EVENTS "/s"), "none");
-        end();
+    begin();
+    for (int i = 0; i < 2; i++) {
+        IS(put_source(i == 0 ? "r" : "s",
+                      "return { f = function() end, on = { { path = '/a', react = 'f' "
+                      "}, { path = '/a', validate = 'f' },"
+                      "{ path = '/b', react = 'f' }, { every = 60000, run = 'f' } } }"),
+           0);
     }
+    t.rounds_max = 1;
+    IS(answer(send_wants(put, 2))->code, 0);
+    STR(bindings_of("r"), "/a=g ?/a=- /b=- ");
+    finish_migration("r", "/end");
+    STR(bindings_of("r"), "/a=g ");
+    STR(data(SCRIPT_EVENTS "/s"), "none");
+    end();
 }
 
 static void a_deferred_trigger_gets_its_event_once_per_function(void)

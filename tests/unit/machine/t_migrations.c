@@ -146,20 +146,10 @@ static void one_that_fails_is_undone_by_whoever_leads(void)
     end();
 }
 
-static void it_needs_a_cluster_whose_servers_all_know_of_it(void)
-{
-    fill();
-    t.resolver->level.number = LEVEL_FIRST;
-    IS(put_source("ledger", NEW), ERR_NOT_ALL_READY);
-    STR(data("/tidelock/recipes/ledger"), OLD);
-    end();
-}
-
 int main(void)
 {
     TEST(calls_wait_until_all_is_done_and_those_that_cannot_are_told);
     TEST(each_slice_is_done_once_by_whoever_leads);
     TEST(one_that_fails_is_undone_by_whoever_leads);
-    TEST(it_needs_a_cluster_whose_servers_all_know_of_it);
     return tap_done();
 }

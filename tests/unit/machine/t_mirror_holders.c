@@ -85,13 +85,6 @@ static void a_server_with_many_holders_grants_few_leases_to_each_client(void)
     finish();
 }
 
-static void nothing_is_enabled_below_level_3(void)
-{
-    start(LEVEL_0_3 - 1);
-    IS(redeem(1, granted_ticket()), ERR_CONFIG);
-    finish();
-}
-
 static void a_recall_or_a_new_table_voids_a_ticket(void)
 {
     start(LEVEL_NEWEST);
@@ -187,7 +180,6 @@ int main(void)
 {
     TEST(a_ticket_needs_the_leaders_grant);
     TEST(a_server_with_many_holders_grants_few_leases_to_each_client);
-    TEST(nothing_is_enabled_below_level_3);
     TEST(a_recall_or_a_new_table_voids_a_ticket);
     TEST(a_silent_holder_delays_one_recall_only);
     TEST(a_late_acknowledgement_releases_no_later_lease);

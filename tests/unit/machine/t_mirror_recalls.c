@@ -487,14 +487,29 @@ static void invalid_entries_are_rejected(void)
     end();
 }
 
+/* As a leader below level 3 did. */
+static void store_unchecked(const char *path, const char *lease)
+{
+    struct buf node = { 0 };
+
+    mirror_subtree_node(&node, bytes_str(path));
+    txn_begin(g.resolver, 0, 1);
+    tx_append(&g.resolver->tx, &(struct op){ .kind = OP_CREATE,
+                                             .path = buf_bytes(&node),
+                                             .data = bytes_str(lease) });
+    IS(txn_commit(g.resolver, &(struct asker){ 0 }, TXN_FINAL, (struct bytes){ 0 }), 0);
+    rig_settle(&g);
+    buf_fini(&node);
+}
+
 static void invalid_entries_from_an_earlier_level_are_ignored(void)
 {
     struct mirror_subtrees table = { 0 };
 
-    rig_init_at_level(&g, 7, NULL, LEVEL_0_3 - 1);
-    IS(code(enable("/a", "junk")), 0);
-    IS(code(enable("/", "100")), 0);
+    rig_init_at_level(&g, 7, NULL, LEVEL_NEWEST);
     IS(code(enable("/m", "100")), 0);
+    store_unchecked("/a", "junk");
+    store_unchecked("/", "100");
     mirror_subtrees_load(&table, &g.machine.applied->view);
     IS(table.count, 1);
     mirror_subtrees_clear(&table);

@@ -76,19 +76,6 @@ static void an_acknowledged_write_is_never_executed_again(void)
     end();
 }
 
-static void below_level_3_an_acknowledgement_changes_nothing(void)
-{
-    rig_init_at_level(&g, 7, NULL, LEVEL_0_2);
-    a = rig_open(&g);
-    IS(settled(rig_create(&g, id(a, 1), "/n", 0)), 0);
-    const uint64_t digest = g.store.digest;
-
-    IS(acknowledge(a, 1, NULL, 0), 0);
-    IS(g.store.digest, digest);
-    IS(verdict(a, 1), SESSION_REPEATED);
-    end();
-}
-
 enum { MODEL_SEQS = 400 };
 
 /* Each one lists other exceptions, as acknowledgements that arrive out of order do. */
@@ -286,10 +273,10 @@ static void a_write_drops_many_small_results_in_parts_before_it_runs(void)
 
 static void the_large_results_of_an_older_session_are_not_counted_at_once(void)
 {
-    rig_init_at_level(&g, 7, NULL, LEVEL_0_2);
+    rig_init_at_level(&g, 7, NULL, 2);
     a = rig_open(&g);
     store_large_results(a);
-    g.resolver->level.number = g.resolver->level_open = LEVEL_0_3;
+    g.resolver->level.number = LEVEL_0_3;
     rig_submit(&g, &(struct request){ .kind = REQUEST_ACK, .session = a, .target_seq = 1 });
     OK(g.disk.far.reads <= LARGE_PER_STEP + OTHER_READS_MAX);
     IS(g.resolver->tx.ops_count, 0);
@@ -363,7 +350,6 @@ int main(void)
 {
     TEST(a_waiting_call_does_not_limit_the_writes_after_it);
     TEST(an_acknowledged_write_is_never_executed_again);
-    TEST(below_level_3_an_acknowledgement_changes_nothing);
     TEST(a_result_stays_until_some_acknowledgement_covers_it);
     TEST(on_a_full_disk_results_cannot_pile_up_and_deletes_still_work);
     TEST(the_end_of_a_session_reads_none_of_its_results);

@@ -338,15 +338,6 @@ static void a_stored_timer_that_was_set_after_the_removal_is_discarded(void)
     end();
 }
 
-static void one_shot_timers_need_level_3(void)
-{
-    begin();
-    IS(put_source("r", "return { set = function(tx) tx:later(1, 'set') end }"), 0);
-    t.resolver->level.number = LEVEL_0_3 - 1;
-    IS(call("r", "set"), ERR_NOT_ALL_READY);
-    end();
-}
-
 static bool may_write_mine(const struct permission_request *who, unsigned right,
                            struct bytes path)
 {
@@ -434,7 +425,6 @@ int main(void)
     TEST(each_recipe_has_its_own_share_of_one_shot_timers);
     TEST(a_waiting_call_sets_timers_only_if_its_recipe_was_never_removed);
     TEST(a_stored_timer_that_was_set_after_the_removal_is_discarded);
-    TEST(one_shot_timers_need_level_3);
     TEST(a_timer_that_a_called_recipe_sets_needs_no_permission);
     TEST(the_put_that_exceeds_the_limit_on_triggers_is_rejected);
     return tap_done();

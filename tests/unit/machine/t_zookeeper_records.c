@@ -181,18 +181,10 @@ static void add_record(const char *path, uint64_t czxid, int32_t aversion, struc
     buf_fini(&data);
 }
 
-static void delete_record(uint64_t number)
-{
-    char path[LEGACY_ACL_PATH_BYTES];
-
-    (void) legacy_acl_path(path, number);
-    rig_delete(&g, id(0, 0), path);
-    rig_settle(&g);
-}
-
 static size_t refresh(void)
 {
-    legacy_acls_refresh(&records, &g.store.view, g.machine.zxid);
+    legacy_acls_fini(&records);
+    legacy_acls_init(&records, &g.store.view);
     return records.by_node.count;
 }
 
@@ -205,8 +197,9 @@ static const char *acl_for(const char *path, struct node n)
 
 static void the_newest_record_applies_unless_the_node_has_a_later_acl(void)
 {
-    begin_cluster_at(LEVEL_0_2);
-    legacy_acls_init(&records, 1);
+    begin_cluster_at(LEVEL_0_3);
+    g.by = PRINCIPAL_ADMIN;
+    legacy_acls_init(&records, &g.store.view);
     add_record("/n", 5, 1, BYTES_LIT("old"));
     IS(refresh(), 1);
     add_record("/n", 5, 2, BYTES_LIT("new"));
@@ -221,17 +214,15 @@ static void the_newest_record_applies_unless_the_node_has_a_later_acl(void)
     STR(acl_for("/n", (struct node){ .czxid = 6 }), " 0");
     STR(acl_for("/n", (struct node){ .czxid = 5, .aversion = 1 }), "new 2");
     STR(acl_for("/n", (struct node){ .czxid = 5, .aversion = 2 }), " 2");
-    add_record("/k", 5, 0, BYTES_LIT("unseen"));
-    legacy_acls_refresh(&records, &g.store.view, g.machine.zxid - 1);
-    IS(records.by_node.count, 2);
-    legacy_acls_clear(&records);
+    legacy_acls_fini(&records);
     end();
 }
 
 static void the_record_of_a_sequential_node_is_found_behind_any_digits(void)
 {
-    begin_cluster_at(LEVEL_0_2);
-    legacy_acls_init(&records, 1);
+    begin_cluster_at(LEVEL_0_3);
+    g.by = PRINCIPAL_ADMIN;
+    legacy_acls_init(&records, &g.store.view);
     add_record("/n70000000001", 5, 0, BYTES_LIT("plain"));
     is_sequential = true;
     add_record("/n7", 5, 0, BYTES_LIT("seven"));
@@ -246,50 +237,7 @@ static void the_record_of_a_sequential_node_is_found_behind_any_digits(void)
     STR(acl_for("/m123456789012345678901", (struct node){ .czxid = 5 }), " 0");
     STR(acl_for("/m000000001", (struct node){ .czxid = 5 }), " 0");
     STR(acl_for("/m", (struct node){ .czxid = 5 }), " 0");
-    legacy_acls_clear(&records);
-    end();
-}
-
-static size_t longest_chain(void)
-{
-    size_t longest = 0;
-
-    for (size_t i = 0; i < records.by_node.size; i++) {
-        size_t len = 0;
-
-        for (const struct table_link *at = records.by_node.chains[i]; at != NULL;
-             at = at->next)
-            len++;
-        if (len > longest) longest = len;
-    }
-    return longest;
-}
-
-static void the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replaced(void)
-{
-    enum { COUNT = 1005 };
-
-    begin_cluster_at(LEVEL_0_2);
-    legacy_acls_init(&records, 1);
-    for (int i = 0; i < COUNT + 1; i++)
-        add_record(formatted("/n%d", i), 5, i, BYTES_LIT("acl"));
-    IS(refresh(), COUNT + 1);
-    OK(longest_chain() < 20); /* although all have one czxid */
-    for (int i = 0; i < COUNT - 2; i++) delete_record((uint64_t) i);
-    IS(refresh(), COUNT + 1);
-    delete_record(COUNT - 2);
-    IS(refresh(), 2);
-    delete_record(COUNT - 1);
-    delete_record(COUNT);
-    rig_delete(&g, id(0, 0), STORED_ACL_ROOT);
-    add_record("/n", 5, 7, BYTES_LIT("again"));
-    IS(refresh(), 1);
-    delete_record(0);
-    rig_delete(&g, id(0, 0), STORED_ACL_ROOT);
-    add_record("/n", 5, 8, BYTES_LIT("third"));
-    IS(refresh(), 1);
-    STR(acl_for("/n", (struct node){ .czxid = 5 }), "third 8");
-    legacy_acls_clear(&records);
+    legacy_acls_fini(&records);
     end();
 }
 
@@ -378,57 +326,29 @@ static void the_acl_checks_of_one_request_have_a_budget(void)
     IS(check_networks(100, true), 0);
 }
 
-static void a_node_in_the_place_of_a_record_blocks_new_acls(void)
+static void on_a_full_disk_an_acl_may_not_grow(void)
 {
-    static const char *const blockers[] = { "/zookeeper", STORED_ACL_ROOT,
-                                            STORED_ACL_ROOT "/0000000001" };
-
-    for (size_t i = 0; i < COUNT_OF(blockers); i++) {
-        begin_cluster_at(LEVEL_0_2);
-        rig_create(&g, id(a, 1), blockers[i], TX_PARENTS | TX_EPHEMERAL);
-        IS(write_one(WANT_CREATE_AS, "/n", acl_of(ACL_READ, "s", "x")), ERR_RESERVED);
-        OK(!rig_exists(&g, "/n"));
-        end();
-    }
-}
-
-static void on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved(void)
-{
-    begin_cluster_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_3);
     IS(write_one(WANT_CREATE_AS, "/n", acl_of(ACL_ADMIN, "world", "anyone")), 0);
-    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
-    resolver_full(g.resolver, true);
-    rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL, .level.number = LEVEL_0_3 });
-    for (int full = 1; full >= 0; full--) {
-        resolver_full(g.resolver, full);
-        for (int i = 0; i < 5; i++) {
-            rig_pass(&g, 1);
-            rig_settle(&g);
-        }
-        IS(rig_exists(&g, STORED_ACL_ROOT), full);
-        IS(node_at("/n").acl.len == 0, full);
-    }
     resolver_full(g.resolver, true);
     IS(write_one(WANT_SET_ACL, "/n", acl_of(ACL_ADMIN, "world", "anyone!")), ERR_DISK_FULL);
     IS(write_one(WANT_SET_ACL, "/n", acl_of(ACL_ALL - 1, "world", "anyone")), 0);
     end();
 }
 
-static void a_rejected_acl_or_restore_is_explained(void)
+static void a_rejected_acl_is_explained(void)
 {
     struct want want = { .kind = WANT_SET_ACL,
                          .path = BYTES_LIT("/n"),
                          .version = -1,
                          .acl = BYTES_LIT("not a list") };
 
-    begin_cluster_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_3);
     rig_create(&g, id(0, 0), "/n", 0);
     HAS(as_text(submit(&want, 1)->message),
         formatted("the ACL must be a list in ZooKeeper's Jute encoding, with a size of "
                   "at most %d bytes",
                   ACL_BYTES_MAX));
-    want = (struct want){ .kind = WANT_RESTORE, .path = BYTES_LIT("/n") };
-    HAS(as_text(submit(&want, 1)->message), "run `tidelock upgrade finish` first");
     end();
 }
 
@@ -493,11 +413,8 @@ static int fenced(uint64_t session, uint64_t epoch)
     return code(tag);
 }
 
-static void resuming_a_session_fences_its_earlier_epoch_from_level_3_on(void)
+static void resuming_a_session_fences_its_earlier_epoch(void)
 {
-    begin_cluster_at(LEVEL_0_2);
-    IS(fenced(a, FENCE_RESUME), ERR_BAD_MESSAGE);
-    end();
     begin_cluster_at(LEVEL_0_3);
     IS(fenced(a + 1, FENCE_RESUME), ERR_SESSION_EXPIRED);
     for (uint64_t epoch = 2; epoch < 5; epoch++) {
@@ -506,129 +423,6 @@ static void resuming_a_session_fences_its_earlier_epoch_from_level_3_on(void)
         IS(fenced(a, epoch + 1), ERR_NOT_ATTACHED);
         IS(fenced(a, epoch), 0);
     }
-    end();
-}
-
-static uint32_t moved_acls(uint32_t count)
-{
-    uint32_t moved = 0;
-
-    for (uint32_t i = 0; i < count; i++) moved += node_at(formatted("/n%u", i)).acl.len > 0;
-    return moved;
-}
-
-/* Each node has a record, which the upgrade moves. Returns how many its first step moves. */
-static uint32_t first_step_of_upgrade(uint32_t count, size_t name_bytes)
-{
-    uint32_t moved = 0;
-
-    begin_cluster_at(LEVEL_0_2);
-    for (uint32_t i = 0; i < count; i++) {
-        IS(write_one(WANT_CREATE_AS, formatted("/n%u", i),
-                     acl_of(ACL_READ, "s", repeated("x", name_bytes))),
-           0);
-    }
-    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
-    rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL, .level.number = LEVEL_0_3 });
-    for (int i = 0; i < 20 && rig_exists(&g, STORED_ACL_ROOT); i++) {
-        if (rig_take(&g)) rig_apply(&g);
-        if (moved == 0) moved = moved_acls(count);
-        rig_pass(&g, 1);
-    }
-    IS(moved_acls(count), count);
-    const uint64_t zxid = g.machine.zxid;
-
-    rig_pass(&g, 1);
-    rig_settle(&g);
-    OK(g.machine.zxid == zxid && !rig_exists(&g, STORED_ACL_ROOT));
-    end();
-    return moved;
-}
-
-static void a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes(void)
-{
-    IS(first_step_of_upgrade(STEP_NODES_MAX + 5, 1),
-       STEP_NODES_MAX - 1); /* the root is visited too */
-    IS(first_step_of_upgrade(19, 16000), 17);
-}
-
-static void a_stray_node_among_the_records_is_examined_only_once(void)
-{
-    begin_cluster_at(LEVEL_0_3);
-    g.by = PRINCIPAL_ADMIN;
-    rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray/child", TX_PARENTS);
-    for (int round = 0; round < 2; round++) {
-        add_record("/zookeeper", node_at("/").czxid, 0, acl_of(ACL_READ, "s", "x"));
-        for (int i = 0; i < 5; i++) {
-            rig_pass(&g, 1);
-            rig_settle(&g);
-        }
-        IS(node_at(STORED_ACL_ROOT).children, 1);
-        for (int i = 0; i < 3; i++) {
-            rig_pass(&g, 1);
-            IS(g.resolver->acl_upgrade->phase, ACL_UPGRADE_IDLE);
-        }
-    }
-    end();
-}
-
-static void a_record_has_the_number_in_its_name_and_other_names_are_no_records(void)
-{
-    struct buf data = { 0 };
-
-    begin_cluster_at(LEVEL_0_2);
-    legacy_acls_init(&records, 1);
-    for (int i = 0; i < 3; i++) add_record("/n", 3 + (uint64_t) i, i, BYTES_LIT("acl"));
-    buf_put_bytes_raw(&data, node_at(STORED_ACL_ROOT "/0000000000").data);
-    rig_want(&g, id(0, 0),
-             &(struct want){ .kind = WANT_CREATE,
-                             .path = BYTES_LIT(STORED_ACL_ROOT "/copy"),
-                             .data = buf_bytes(&data) });
-    delete_record(0);
-    IS(refresh(), 2);
-    IS(legacy_acls_find(&records, BYTES_LIT("/n"), 5)->number, 2);
-    legacy_acls_clear(&records);
-    buf_fini(&data);
-    end();
-}
-
-static void a_pass_writes_only_what_changes_and_counts_each_node_as_work(void)
-{
-    begin_cluster_at(LEVEL_0_3);
-    g.by = PRINCIPAL_ADMIN;
-    struct resolver *r = g.resolver;
-
-    acl_upgrade_run(r);
-    OK(r->acl_upgrade->phase == ACL_UPGRADE_IDLE && r->txns_count == 0);
-    rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray/child", TX_PARENTS);
-    const uint64_t zxid = r->zxid, work = r->work;
-
-    acl_upgrade_run(r);
-    OK(r->acl_upgrade->phase == ACL_UPGRADE_DELETING && r->acl_upgrade->cursor.len == 0);
-    IS(r->work - work, 5 + 1); /* the nodes, and the end */
-    acl_upgrade_clear(r->acl_upgrade);
-    OK(r->acl_upgrade->phase == ACL_UPGRADE_IDLE && r->acl_upgrade->root_czxid == 0);
-    for (int i = 0; i < 3; i++) acl_upgrade_run(r);
-    OK(r->acl_upgrade->phase == ACL_UPGRADE_IDLE && r->zxid == zxid);
-    end();
-}
-
-static void a_record_that_sorts_after_all_numbers_is_indexed_once(void)
-{
-    begin_cluster_at(LEVEL_0_2);
-    legacy_acls_init(&records, 1);
-    add_record("/n", 5, 1, BYTES_LIT("acl"));
-    rig_want(&g, id(0, 0),
-             &(struct want){ .kind = WANT_COPY,
-                             .path = BYTES_LIT(STORED_ACL_ROOT "/0000000000"),
-                             .to = BYTES_LIT(STORED_ACL_ROOT "/x0000000001") });
-    for (int i = 0; i < 3; i++) {
-        rig_create(&g, id(0, 0), STORED_ACL_ROOT "/", TX_SEQUENTIAL);
-        rig_settle(&g);
-        IS(refresh(), 1);
-        IS(legacy_acls_find(&records, BYTES_LIT("/n"), 5)->number, 1);
-    }
-    legacy_acls_clear(&records);
     end();
 }
 
@@ -643,19 +437,12 @@ int main(void)
     TEST(a_sequential_record_belongs_to_its_prefix_and_ten_digits_or_more);
     TEST(the_newest_record_applies_unless_the_node_has_a_later_acl);
     TEST(the_record_of_a_sequential_node_is_found_behind_any_digits);
-    TEST(the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replaced);
     TEST(an_invalid_name_is_reported_after_the_errors_of_its_parent);
     TEST(the_acl_checks_of_one_request_have_a_budget);
-    TEST(a_node_in_the_place_of_a_record_blocks_new_acls);
-    TEST(on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved);
+    TEST(on_a_full_disk_an_acl_may_not_grow);
     TEST(a_restore_needs_real_versions_and_a_counter_of_ten_digits);
     TEST(a_restore_at_the_limit_keeps_a_counter_that_has_passed_it);
-    TEST(resuming_a_session_fences_its_earlier_epoch_from_level_3_on);
-    TEST(a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes);
-    TEST(a_stray_node_among_the_records_is_examined_only_once);
-    TEST(a_rejected_acl_or_restore_is_explained);
-    TEST(a_record_has_the_number_in_its_name_and_other_names_are_no_records);
-    TEST(a_pass_writes_only_what_changes_and_counts_each_node_as_work);
-    TEST(a_record_that_sorts_after_all_numbers_is_indexed_once);
+    TEST(resuming_a_session_fences_its_earlier_epoch);
+    TEST(a_rejected_acl_is_explained);
     return tap_done();
 }

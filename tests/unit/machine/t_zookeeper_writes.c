@@ -1,5 +1,5 @@
-/* t_zookeeper_writes.c -- ACLs and containers of ZooKeeper clients in the leader's resolver, at
- * each format level and across the upgrade.
+/* t_zookeeper_writes.c -- ACLs and containers of ZooKeeper clients in the leader's resolver, and
+ * the migration of old ACL records.
  *
  * Method: resolver_rig.h. The last test compares seeded random multis with a model. */
 #include <stdio.h>
@@ -29,16 +29,10 @@ static void make_people(void)
     }
 }
 
-static void upgrade(void)
+static void begin_as_admin(void)
 {
-    resolver_peers(g.resolver,
-                   &(struct resolver_peers){ node_bit(1), node_bit(1), LEVEL_NEWEST });
-    const uint64_t tag = rig_submit(
-        &g, &(struct request){ .kind = REQUEST_LEVEL, .level.number = LEVEL_0_3 });
-
-    rig_settle(&g);
-    IS(code(tag), 0);
-    g.by = PRINCIPAL_ADMIN; /* from this level on, ACLs bind other native requests */
+    begin_cluster_at(LEVEL_NEWEST);
+    g.by = PRINCIPAL_ADMIN; /* ACLs bind other native requests */
 }
 
 static void pass(uint64_t ms)
@@ -116,25 +110,23 @@ static struct result_part last_part(const struct result *r)
 
 static void a_sequential_create_does_not_open_the_node_that_it_names(void)
 {
-    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_NEWEST; level++) {
-        struct want wants[] = { want_of(WANT_CREATE_AS, "/hers", NOBODY),
-                                want_of(WANT_SET, "/hers", NOBODY) };
+    struct want wants[] = { want_of(WANT_CREATE_AS, "/hers", NOBODY),
+                            want_of(WANT_SET, "/hers", NOBODY) };
 
-        begin_cluster_at(level);
-        IS(create("/hers", ANN, 0), 0);
-        wants[0].flags = TX_SEQUENTIAL;
-        const struct result *r = multi(BOB, wants, 2);
+    begin_as_admin();
+    IS(create("/hers", ANN, 0), 0);
+    wants[0].flags = TX_SEQUENTIAL;
+    const struct result *r = multi(BOB, wants, 2);
 
-        IS(r->code, ERR_REFUSED);
-        IS(r->index, 2);
-        IS(multi(ANN, wants, 2)->code, 0);
-        end();
-    }
+    IS(r->code, ERR_REFUSED);
+    IS(r->index, 2);
+    IS(multi(ANN, wants, 2)->code, 0);
+    end();
 }
 
 static void an_acl_takes_no_node_and_no_quota(void)
 {
-    begin_cluster_at(LEVEL_0_3);
+    begin_as_admin();
     const struct tree_tally before = g.machine.tally;
 
     IS(create("/hers", ANN, 0), 0);
@@ -142,37 +134,6 @@ static void an_acl_takes_no_node_and_no_quota(void)
     IS(g.machine.tally.nodes, before.nodes + 1);
     IS(g.machine.tally.bytes, before.bytes);
     IS(node_at("/hers").mzxid, node_at("/hers").czxid);
-    end();
-}
-
-static void a_write_without_identities_passes_no_acl(void)
-{
-    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_NEWEST; level++) {
-        begin_cluster_at(level);
-        struct want wants[] = { { .kind = WANT_ALIVE, .token = a },
-                                want_of(WANT_CHECK_ABSENT, STORED_ACL_ROOT, NOBODY),
-                                want_of(WANT_SET, "/hers", NOBODY) };
-
-        IS(create("/hers", ANN, 0) + create("/open", NOBODY, 0), 0);
-        IS(send(wants, 3)->code, ERR_GUARD_FAILED);
-        wants[2].path = BYTES_LIT("/open");
-        IS(send(wants, 3)->code, 0);
-        end();
-    }
-}
-
-static void below_level_3_old_servers_can_detect_a_replaced_acl(void)
-{
-    begin_cluster_at(LEVEL_0_2);
-    IS(create("/hers", ANN, 0), 0);
-    const uint64_t marker = node_at(STORED_ACL_MARKER).czxid;
-
-    IS(change(ANN, WANT_SET_ACL, "/hers", BOB), 0);
-    OK(node_at(STORED_ACL_MARKER).czxid > marker);
-    OK(stores("/hers", NOBODY));
-    IS(node_at(STORED_ACL_ROOT).children, 1);
-    IS(change(BOB, WANT_DELETE, "/hers", NOBODY), 0);
-    IS(node_at(STORED_ACL_ROOT).children, 0);
     end();
 }
 
@@ -194,64 +155,69 @@ static void create_with_record(const char *path, enum person acl, unsigned flags
     buf_fini(&record);
 }
 
-/* They sort before the other paths of these tests, so that the upgrade takes several steps. */
+/* They sort before the other paths of these tests, so that the migration takes several steps. */
 static void create_many(void)
 {
-    for (unsigned i = 0; i < 3 * STEP_NODES_MAX; i++) {
+    for (unsigned i = 0; i < 1500; i++) {
         rig_create(&g, id(0, 0), "/a/", TX_SEQUENTIAL | TX_PARENTS);
     }
     rig_settle(&g);
 }
 
-static void await_upgrade(void)
+/* The leader changes once, after `steps_of_first` steps. Returns false if none was left. */
+static bool migrate(int steps_of_first)
 {
-    for (int i = 0; i < 100 && rig_exists(&g, STORED_ACL_ROOT); i++) pass(1);
-    OK(!rig_exists(&g, STORED_ACL_ROOT) && !rig_exists(&g, STORED_ACL_MARKER));
+    int steps = 0;
+
+    for (; g.machine.needs_migration; steps++) {
+        if (steps == steps_of_first) rig_new_reign(&g, 0);
+        CHECK(steps < 100 && resolver_migrate(g.resolver, g.now));
+        rig_settle(&g);
+    }
+    return steps > steps_of_first;
 }
 
-static void the_upgrade_moves_every_record_into_its_node(void)
+static void the_migration_moves_every_record_into_its_node_across_a_leader_change(void)
 {
-    begin_cluster_at(LEVEL_0_2);
-    create_many();
-    create_with_record("/q/n-", ANN, TX_SEQUENTIAL);
-    create_with_record("/q/gone", ANN, 0);
-    create_with_record("/q/opened", ANN, 0);
-    rig_delete(&g, id(0, 0), "/q/gone");
-    rig_create(&g, id(0, 0), "/q/gone", 0);
-    IS(change(NOBODY, WANT_SET_ACL, "/", BOB), 0);
-    upgrade();
-    OK(stores("/q/opened", NOBODY));
-    IS(change(ANN, WANT_SET_ACL, "/q/opened", NOBODY), 0);
-    await_upgrade();
-    OK(stores("/q/n-0000000000", ANN) && stores("/", BOB));
-    OK(stores("/q/gone", NOBODY) && stores("/q/opened", NOBODY));
-    IS(node_at("/").aversion, 1);
+    bool changed = true;
+
+    for (int steps = 0; changed; steps++) {
+        begin_as_admin();
+        create_many();
+        OK(!g.machine.needs_migration);
+        create_with_record("/q/n-", ANN, TX_SEQUENTIAL);
+        create_with_record("/q/gone", ANN, 0);
+        create_with_record("/0", BOB, 0);
+        rig_delete(&g, id(0, 0), "/q/gone");
+        rig_create(&g, id(0, 0), "/q/gone", 0);
+        rig_settle(&g);
+        changed = migrate(steps);
+        OK(stores("/q/n-0000000000", ANN) && stores("/0", BOB) &&
+           stores("/q/gone", NOBODY));
+        OK(!rig_exists(&g, STORED_ACL_ROOT) && !resolver_migrate(g.resolver, g.now));
+        end();
+    }
+}
+
+static void a_node_below_a_record_survives_the_migration(void)
+{
+    begin_as_admin();
+    create_with_record("/hers", ANN, 0);
+    rig_create(&g, id(0, 0), STORED_ACL_ROOT "/0000000000/child", 0);
+    rig_settle(&g);
+    OK(migrate(0));
+    OK(stores("/hers", ANN) && rig_exists(&g, STORED_ACL_ROOT "/0000000000/child"));
     end();
 }
 
-static void a_record_that_appears_during_the_upgrade_is_not_lost(void)
-{
-    begin_cluster_at(LEVEL_0_3);
-    g.by = PRINCIPAL_ADMIN;
-    create_many();
-    create_with_record("/q/first", ANN, 0);
-    create_with_record("/behind-the-cursor", BOB, 0);
-    await_upgrade();
-    OK(stores("/q/first", ANN) && stores("/behind-the-cursor", BOB));
-    end();
-}
-
-static void a_copy_keeps_acls_and_container_kinds_or_fails(void)
+static void a_copy_keeps_acls_and_container_kinds(void)
 {
     const struct want copy = { .kind = WANT_COPY,
                                .path = BYTES_LIT("/d"),
                                .to = BYTES_LIT("/e") };
 
-    begin_cluster_at(LEVEL_0_2);
+    begin_as_admin();
     IS(create("/d", NOBODY, 0) + create("/d/old", ANN, 0), 0);
-    IS(send(&copy, 1)->code, ERR_BAD_OPTION);
-    create_many();
-    upgrade();
     IS(create("/d/box", BOB, TX_CONTAINER), 0);
     IS(send(&copy, 1)->code, 0);
     OK(stores("/e", NOBODY) && stores("/e/old", ANN) && stores("/e/box", BOB));
@@ -268,9 +234,7 @@ static void a_restore_overwrites_history_and_acl(void)
     wants[1].history =
         (struct node_history){ .version = 7, .ctime = 5, .mtime = 6, .created = 9 };
     wants[1].version = 3;
-    begin_cluster_at(LEVEL_0_2);
-    IS(send(wants, 3)->code, ERR_BAD_OPTION);
-    upgrade();
+    begin_as_admin();
     const struct result_part part = last_part(send(wants, 3));
 
     OK(part.stat.version == 7 && part.stat.aversion == 3 && part.stat.cversion == 18);
@@ -292,7 +256,7 @@ static void empty_container(void)
 
 static void a_container_is_deleted_a_minute_after_its_last_child(void)
 {
-    begin_cluster_at(LEVEL_0_3);
+    begin_as_admin();
     IS(create("/box", NOBODY, TX_CONTAINER) + create("/unused", NOBODY, TX_CONTAINER), 0);
     empty_container();
     pass(CONTAINER_GRACE_MS - 1);
@@ -316,7 +280,7 @@ static void the_leader_shortens_the_delay_only_of_empty_containers(void)
 {
     struct want lease = want_of(WANT_CREATE_AS, "/lease", NOBODY);
 
-    begin_cluster_at(LEVEL_0_3);
+    begin_as_admin();
     g.resolver->container_delay_ms = 500;
     lease.ttl_ms = 5000;
     IS(send(&lease, 1)->code, 0);
@@ -337,28 +301,21 @@ static void the_leader_shortens_the_delay_only_of_empty_containers(void)
     end();
 }
 
-/* A server of an earlier release could not apply it. */
-static void a_long_path_needs_level_3(void)
+static void a_zookeeper_client_may_create_a_long_path(void)
 {
     char path[PATH_BYTES_MAX + 2] = "/";
 
     memset(path + 1, 'a', PATH_BYTES_MAX);
-    begin_cluster_at(LEVEL_0_2);
-    IS(create(path, NOBODY, 0), ERR_TOO_LARGE);
-    upgrade();
+    begin_as_admin();
     IS(create(path, NOBODY, 0), 0);
     end();
 }
 
-static void native_containers_and_those_below_level_3_have_no_grace_period(void)
+static void native_containers_have_no_grace_period(void)
 {
     struct want native = want_of(WANT_CREATE_AS, "/box", NOBODY);
 
-    begin_cluster_at(LEVEL_0_2);
-    IS(create("/box", NOBODY, TX_CONTAINER), 0);
-    empty_container();
-    OK(!rig_exists(&g, "/box"));
-    upgrade();
+    begin_as_admin();
     native.flags = TX_CONTAINER;
     IS(send(&native, 1)->code, 0);
     empty_container();
@@ -437,21 +394,18 @@ static void run_model(uint64_t seed)
 
     rng_init(&rng, seed);
 
-    begin_cluster_at(LEVEL_0_2);
-    create_many();
+    begin_as_admin();
     for (; step < STEPS && step_matches(&m, &rng); step++) {
-        if (step == STEPS / 2) upgrade();
         if (rng_below(&rng, 8) == 0) rig_new_reign(&g, 0);
     }
     if (step < STEPS) printf("# seed %d differs at step %d\n", (int) seed, step);
     IS(step, STEPS);
-    await_upgrade();
     for (unsigned i = 0; i < NODES; i++)
         OK(!m.at[i].exists || stores(paths[i], m.at[i].acl));
     end();
 }
 
-static void random_multis_match_a_model_across_the_upgrade_and_leader_changes(void)
+static void random_multis_match_a_model_across_leader_changes(void)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) run_model(seed);
 }
@@ -461,16 +415,14 @@ int main(void)
     make_people();
     TEST(a_sequential_create_does_not_open_the_node_that_it_names);
     TEST(an_acl_takes_no_node_and_no_quota);
-    TEST(a_write_without_identities_passes_no_acl);
-    TEST(below_level_3_old_servers_can_detect_a_replaced_acl);
-    TEST(the_upgrade_moves_every_record_into_its_node);
-    TEST(a_record_that_appears_during_the_upgrade_is_not_lost);
-    TEST(a_copy_keeps_acls_and_container_kinds_or_fails);
+    TEST(the_migration_moves_every_record_into_its_node_across_a_leader_change);
+    TEST(a_node_below_a_record_survives_the_migration);
+    TEST(a_copy_keeps_acls_and_container_kinds);
     TEST(a_restore_overwrites_history_and_acl);
     TEST(a_container_is_deleted_a_minute_after_its_last_child);
     TEST(the_leader_shortens_the_delay_only_of_empty_containers);
-    TEST(a_long_path_needs_level_3);
-    TEST(native_containers_and_those_below_level_3_have_no_grace_period);
-    TEST(random_multis_match_a_model_across_the_upgrade_and_leader_changes);
+    TEST(a_zookeeper_client_may_create_a_long_path);
+    TEST(native_containers_have_no_grace_period);
+    TEST(random_multis_match_a_model_across_leader_changes);
     return tap_done();
 }

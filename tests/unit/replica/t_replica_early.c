@@ -5,16 +5,7 @@
 #include "core/base/errors.h"
 #include "tests/lib/replica/replica_one.h"
 
-static void all_speak(uint32_t newest)
-{
-    for (uint32_t id = 1; id <= t->nodes_count; id++) {
-        for (uint32_t peer = 1; peer <= t->nodes_count; peer++) {
-            if (peer != id) OK(replica_speaks(trio_replica(t, id), peer, newest));
-        }
-    }
-}
-
-static void begin_with(uint32_t nodes, uint32_t level, uint32_t lease_ms)
+static void begin_with(uint32_t nodes, uint32_t lease_ms)
 {
     t = trio_new(nodes);
     t->lease_ms = lease_ms;
@@ -22,7 +13,6 @@ static void begin_with(uint32_t nodes, uint32_t level, uint32_t lease_ms)
         trio_crash(t, id);
         OK(trio_restart(t, id));
     }
-    all_speak(level);
     trio_lead(t, 1);
     trio_pass(t, HEARTBEAT_MS);
 }
@@ -55,36 +45,16 @@ static bool read_needs_no_round(void)
 static void two_or_three_voters_need_one_round_trip_and_more_need_two(void)
 {
     for (uint32_t nodes = 2; nodes <= 5; nodes++) {
-        begin_with(nodes, LEVEL_0_3, 0);
+        begin_with(nodes, 0);
         IS(read_needs_no_round(), nodes <= 3);
         IS(write_is_early("/a"), nodes <= 3);
         end();
     }
 }
 
-static void the_short_paths_begin_when_the_level_is_raised(void)
-{
-    const struct request raise = { .kind = REQUEST_LEVEL,
-                                   .level = { .number = LEVEL_0_3, .founding = 9 } };
-
-    begin_with(3, LEVEL_0_3 - 1, 0);
-    all_speak(LEVEL_0_3);
-    OK(!read_needs_no_round());
-    OK(!write_is_early("/a"));
-    const uint64_t tag = trio_submit(t, 2, &raise);
-    trio_settle(t);
-    IS(t->sent[VOTED], 0);
-    release();
-    IS(code(tag), 0);
-    OK(write_is_early("/b"));
-    release();
-    OK(read_needs_no_round());
-    end();
-}
-
 static void writes_at_the_leader_cause_no_announcement(void)
 {
-    begin_with(3, LEVEL_0_3, 0);
+    begin_with(3, 0);
     const uint64_t before = t->sent[VOTED] + t->sent[HEARTBEAT];
 
     trio_write(t, 1, "/a", BYTES_LIT("x"));
@@ -95,7 +65,7 @@ static void writes_at_the_leader_cause_no_announcement(void)
 static void a_read_at_the_leader_waits_for_a_write_that_a_follower_acknowledged(void)
 {
     for (uint32_t lease_ms = 0; lease_ms <= 100; lease_ms += 100) {
-        begin_with(3, LEVEL_0_3, lease_ms);
+        begin_with(3, lease_ms);
         OK(write_is_early("/a"));
         const uint64_t tag = trio_read(t, 1, 0);
 
@@ -110,7 +80,7 @@ static void a_read_at_the_leader_waits_for_a_write_that_a_follower_acknowledged(
 
 static void a_read_at_the_other_follower_sees_that_write_in_one_round_trip(void)
 {
-    begin_with(3, LEVEL_0_3, 0);
+    begin_with(3, 0);
     OK(write_is_early("/a"));
     OK(!trio_exists(t, 3, "/a"));
     hold_all(HEARTBEAT_OK);
@@ -126,7 +96,7 @@ static void a_read_at_the_other_follower_sees_that_write_in_one_round_trip(void)
 static void an_early_write_survives_the_crash_of_both_voters(void)
 {
     for (uint32_t survivor = 1; survivor <= 2; survivor++) {
-        begin_with(3, LEVEL_0_3, 0);
+        begin_with(3, 0);
         t->cut = node_bit(3);
         OK(write_is_early("/a"));
         trio_crash(t, 1);
@@ -146,7 +116,7 @@ static void an_early_write_survives_the_crash_of_both_voters(void)
 
 static void a_renewal_does_not_overlook_the_end_of_its_session(void)
 {
-    begin_with(3, LEVEL_0_3, 0);
+    begin_with(3, 0);
     const uint64_t session = trio_open(t, 2, 1000);
 
     hold_all(ACCEPTED);
@@ -164,7 +134,7 @@ static void a_renewal_does_not_overlook_the_end_of_its_session(void)
 
 static void reads_under_a_lease_suspend_announcements(void)
 {
-    begin_with(3, LEVEL_0_3, 100);
+    begin_with(3, 100);
     trio_read(t, 1, 0);
     trio_settle(t);
     OK(!write_is_early("/a"));
@@ -176,7 +146,7 @@ static void reads_under_a_lease_suspend_announcements(void)
 
 static void a_full_disk_suspends_announcements(void)
 {
-    begin_with(3, LEVEL_0_3, 0);
+    begin_with(3, 0);
     replica_nearly_full(trio_replica(t, 3), true);
     trio_settle(t);
     OK(!write_is_early("/a"));
@@ -186,7 +156,6 @@ static void a_full_disk_suspends_announcements(void)
 int main(void)
 {
     TEST(two_or_three_voters_need_one_round_trip_and_more_need_two);
-    TEST(the_short_paths_begin_when_the_level_is_raised);
     TEST(writes_at_the_leader_cause_no_announcement);
     TEST(a_read_at_the_leader_waits_for_a_write_that_a_follower_acknowledged);
     TEST(a_read_at_the_other_follower_sees_that_write_in_one_round_trip);

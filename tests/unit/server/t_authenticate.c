@@ -134,25 +134,6 @@ static void a_socket_whose_peer_is_unknown_is_not_trusted(void)
     end();
 }
 
-static void at_level_1_a_key_identifies_nobody_once_the_cluster_has_data(void)
-{
-    begin();
-    c->number = 77;
-    OK(hello(buf_bytes(&key)) == 0 && auth_flow(c) == 77 &&
-       auth_principal(c) == PRINCIPAL_KEYS_FIRST);
-    fake.status.level.number = LEVEL_FIRST;
-    auth_turn(&service);
-    OK(auth_is_unauthenticated(c) && auth_flow(c) == 77 &&
-       auth_principal(c) == PRINCIPAL_UNCHECKED);
-    IS(service.keys_changed, 0);
-    fake.status.zxid = 0;
-    auth_turn(&service);
-    OK(!auth_is_unauthenticated(c));
-    c->who.key = PRINCIPAL_ADMIN;
-    IS(auth_flow(c), 77);
-    end();
-}
-
 static void only_the_connections_of_a_limited_user_share_an_account(void)
 {
     static struct user_load limited;
@@ -246,7 +227,6 @@ int main(void)
     TEST(an_unknown_key_is_checked_again_after_a_second_and_then_rejected);
     TEST(a_client_that_is_not_admitted_is_told_why_if_its_protocol_can);
     TEST(a_socket_whose_peer_is_unknown_is_not_trusted);
-    TEST(at_level_1_a_key_identifies_nobody_once_the_cluster_has_data);
     TEST(only_the_connections_of_a_limited_user_share_an_account);
     TEST(connections_are_checked_once_for_each_change_of_the_keys);
     TEST(another_machine_needs_the_setting_and_tls_to_log_in);

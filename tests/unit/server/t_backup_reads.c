@@ -1,4 +1,4 @@
-/* How a server lends its snapshot to the reader of a backup, and how it lowers its format level.
+/* How a server lends its snapshot to the reader of a backup.
  *
  * Method: this file replaces the on-disk state, the log, the replica and the connection. */
 #include "core/backup/backup.h"
@@ -18,9 +18,8 @@ static struct msgpack_all all;
 static struct conn *reader, *other;
 static struct buf responses, calls;
 static struct fake {
-    uint64_t now_ms, flushed, level_slot, spent;
-    bool peer_has_copy, borrowed, not_ready, is_empty, differs, parted;
-    int identity_code;
+    uint64_t now_ms, flushed, spent;
+    bool peer_has_copy, borrowed, not_ready, is_empty, differs;
 } fake;
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
@@ -49,29 +48,9 @@ uint64_t driver_founding(const struct driver *d)
 {
     return 9;
 }
-void driver_follow_places(struct driver *d)
-{
-    buf_put_text(&calls, "follow;");
-}
 struct machine *replica_machine(struct replica *r)
 {
     return &machine;
-}
-uint64_t replica_level_slot(const struct replica *r)
-{
-    return fake.level_slot;
-}
-void replica_level_settle(struct replica *r)
-{
-    buf_put_text(&calls, "settle;");
-}
-void log_part(struct log *l, uint64_t chosen)
-{
-    buf_printf(&calls, "part %d;", (int) chosen);
-}
-bool log_parted(struct log *l)
-{
-    return fake.parted;
 }
 uint64_t state_flushed(const struct state *s)
 {
@@ -97,13 +76,6 @@ bool state_copy_ready(struct state *s, struct bytes after, size_t bytes_aim)
 struct replica_status replica_status(const struct replica *r)
 {
     return (struct replica_status){ .chosen = 8, .level.number = 1 };
-}
-
-int identity_set_level(struct identity *i, uint32_t level, char *why)
-{
-    strcpy(why, "planned");
-    buf_printf(&calls, "level %u;", (unsigned) level);
-    return fake.identity_code;
 }
 
 void state_copy_close(struct state *s)
@@ -279,39 +251,6 @@ static void a_reader_that_leaves_or_is_silent_loses_the_snapshot(void)
     }
 }
 
-static const char *tick(void)
-{
-    buf_clear(&calls);
-    capture_begin();
-    driver_lower_level(&driver, 5000);
-    const char *log = capture_end(), *message = strstr(log, "msg=");
-
-    return formatted("%s%s", as_text(buf_bytes(&calls)), message != NULL ? message : "");
-}
-
-static void a_lower_level_is_recorded_after_the_flush_and_the_deletion_of_the_log(void)
-{
-    begin();
-    driver.flush_due_ms = 60000;
-    STR(tick(), "follow;");
-    IS(driver.flush_due_ms, 60000);
-    fake.level_slot = 2;
-    STR(tick(), "follow;");
-    IS(driver.flush_due_ms, 6000);
-    driver.flush_due_ms = 5500;
-    fake.flushed = 2;
-    STR(tick(), "follow;part 8;");
-    OK(driver.appended && driver.flush_due_ms == 5500);
-    STR(tick(), "follow;");
-    fake.parted = true;
-    fake.identity_code = ERR_IO;
-    HAS(tick(), "follow;level 1;msg=\"cannot save the cluster's format level in the data "
-                "directory; retrying\" why=\"planned\"");
-    fake.identity_code = 0;
-    HAS(tick(), "follow;level 1;settle;msg=\"the format level changed\" level=1");
-    STR(tick(), "follow;part 8;");
-}
-
 int main(void)
 {
     bool counted;
@@ -326,7 +265,6 @@ int main(void)
     TEST(a_server_that_cannot_serve_a_backup_says_why);
     TEST(a_peer_takes_the_snapshot_away_from_a_backup);
     TEST(a_reader_that_leaves_or_is_silent_loses_the_snapshot);
-    TEST(a_lower_level_is_recorded_after_the_flush_and_the_deletion_of_the_log);
     free(reader);
     free(other);
     backups_fini(&all.backups);

@@ -240,10 +240,10 @@ static void numbers_may_have_their_unit_and_switches_other_words(void)
     IS(c.election_max_ms, 1000);
     IS(read_text("dev = on\ncache-bytes = 64MB\n"), ERR_CONFIG);
     refused_at(2, "cache-bytes must be a number from 1048576 to 1099511627776; the optional unit is K, M, G, KiB, MiB or GiB, as in 64M");
-    IS(read_text("dev = on\naudit-hours = 7 d\n"), 0);
+    IS(read_text("dev = on\nscrub-interval = 7 d\n"), 0);
     IS(c.audit_hours, 168);
-    IS(read_text("dev = on\naudit-hours = never\n"), ERR_CONFIG);
-    refused_at(2, "audit-hours must be a number from 0 to 8760; the optional unit is h or d");
+    IS(read_text("dev = on\nscrub-interval = never\n"), ERR_CONFIG);
+    refused_at(2, "scrub-interval must be a number from 0 to 8760; the optional unit is h or d");
     IS(read_text("dev = on\ncache-bytes = 99999999999G\n"), ERR_CONFIG);
     IS(read_text("dev = on\nheartbeat-ms = 50M\n"), ERR_CONFIG);
     IS(read_text("dev = maybe\n"), ERR_CONFIG);
@@ -458,7 +458,7 @@ int gethostname(char *name, size_t size)
 
 static void a_server_of_a_set_has_the_number_of_its_machine(void)
 {
-#define SET "--found-or-join", "--data", "/d", "--members", "1=a:1,2=b:1,3=c:1"
+#define SET "--bootstrap=auto", "--data", "/d", "--members", "1=a:1,2=b:1,3=c:1"
     host = "tidelock-2.tidelock.svc";
     IS(read_flags(SET, NULL), 0);
     IS(c.id, 3);
@@ -472,25 +472,23 @@ static void a_server_of_a_set_has_the_number_of_its_machine(void)
 
 static void found_or_join_finds_the_others_by_members(void)
 {
-    IS(read_flags("--found-or-join", "yes", "--id", "1", "--data", "/d", "--members", "1=a:1,2=b:1",
+    IS(read_flags("--bootstrap", "auto", "--id", "1", "--data", "/d", "--members", "1=a:1,2=b:1",
                   NULL),
        0);
     OK(c.found_or_join);
-    IS(read_flags("--found-or-join=no", "--id", "1", "--data", "/d", NULL), 0);
+    IS(read_flags("--bootstrap=new", "--id", "1", "--data", "/d", NULL), 0);
     OK(!c.found_or_join);
-    IS(read_flags("--found-or-join", "--data", "/d", "--id", "1", "--peer", "a:1", "--join", "b:1",
+    IS(read_flags("--bootstrap=auto", "--data", "/d", "--id", "1", "--peer", "a:1", "--join", "b:1",
                   NULL),
        ERR_CONFIG);
     OK(strstr(why, "remove the `join` setting") != NULL);
 }
 
-static void a_renamed_key_works_under_both_names(void)
+static void a_renamed_key_works_only_under_its_new_name(void)
 {
     IS(read_text("dev = on\nscrub-interval = 7 d\nadmin-ui = all\n"), 0);
     OK(c.audit_hours == 7 * 24 && c.admin_inside_all);
-    IS(read_text("dev = on\naudit-hours = 2 d\nadmin-inside = all\n"), 0);
-    OK(c.audit_hours == 2 * 24 && c.admin_inside_all);
-    IS(read_text("dev = on\nscrub-interval = 1\naudit-hours = 2\n"), ERR_CONFIG);
+    IS(read_text("dev = on\nadmin-inside = all\n"), ERR_CONFIG);
     IS(read_text("dev = on\ntls = /a/key.pem\naccess = permissive\n"), 0);
     OK(c.access == ACCESS_WATCH && c.is_watching);
 }
@@ -528,11 +526,11 @@ static void bootstrap_auto_means_found_or_join(void)
 
 static void what_goes_with_tls_is_refused_without_it(void)
 {
-    IS(read_text("dev = true\ntls = /a/key.pem, /a/ca.pem\naccess = watch\n"), 0);
+    IS(read_text("dev = true\ntls = /a/key.pem, /a/ca.pem\naccess = permissive\n"), 0);
     STR(c.tls, "/a/key.pem, /a/ca.pem");
     OK(c.is_watching);
-    IS(read_text("dev = true\naccess = watch\n"), ERR_CONFIG);
-    OK(strstr(why, "permissive (older name: watch) requires the `tls` setting") != NULL);
+    IS(read_text("dev = true\naccess = permissive\n"), ERR_CONFIG);
+    OK(strstr(why, "permissive requires the `tls` setting") != NULL);
     IS(read_text("dev = true\ntls-peers = *.a.b\n"), ERR_CONFIG);
     OK(strstr(why, "the `tls-peers` setting requires the `tls` setting") != NULL);
     IS(read_text("access = shut\n"), ERR_CONFIG);
@@ -595,7 +593,7 @@ int main(void)
     TEST(a_line_that_ends_as_elsewhere_is_told);
     TEST(a_server_of_a_set_has_the_number_of_its_machine);
     TEST(found_or_join_finds_the_others_by_members);
-    TEST(a_renamed_key_works_under_both_names);
+    TEST(a_renamed_key_works_only_under_its_new_name);
     TEST(the_default_of_each_number_is_the_one_in_its_help);
     TEST(bootstrap_auto_means_found_or_join);
     TEST(what_goes_with_tls_is_refused_without_it);

@@ -26,7 +26,7 @@ static void acls_count_toward_the_size_of_a_page(void)
         buf_clear(&path);
         buf_printf(&path, "/%d/%s", i / 2, i % 2 == 0 ? "holder" : "queue");
         IS(tx_create(&t, buf_bytes(&path), BYTES_LIT(""), flags, &created), 0);
-        OK(tx_append_acl(&t, buf_bytes(&path), acl));
+        tx_append_acl(&t, buf_bytes(&path), acl);
         keep_tx_unchecked();
     }
     OK(lock_holders_each(&state.view, &after, count_hold, &holds));

@@ -316,17 +316,13 @@ static void a_key_leaves_this_server_as_its_hash_alone(void)
     OK(memmem(job->body.ptr, job->body.len, job->drawn, sizeof job->drawn) == NULL);
 }
 
-static void who_asks_is_stamped_once_all_servers_can_read_it(void)
+static void a_request_names_the_key_of_its_connection(void)
 {
     conn.who.key = 42;
     begin(METHOD_USER_REMOVE, 1);
     pack_cstr(&message, "web");
     IS(read_message(), 0);
-    IS(request.by, 0);
-    service.names_travel = true;
-    IS(read_message(), 0);
     IS(request.by, 42);
-    service.names_travel = false;
     conn.who.key = 0;
 }
 
@@ -354,7 +350,7 @@ int main(void)
     jobs_init(&jobs);
     msgpack_zone_init(&zone, 8192);
     TEST(a_key_leaves_this_server_as_its_hash_alone);
-    TEST(who_asks_is_stamped_once_all_servers_can_read_it);
+    TEST(a_request_names_the_key_of_its_connection);
     TEST(a_user_that_cannot_be_is_told_why);
     TEST(a_create_becomes_one_want);
     TEST(session_and_seq_come_together);

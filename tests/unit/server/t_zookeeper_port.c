@@ -21,28 +21,25 @@ static bool provoke(int cause)
 {
     fake.must_encrypt = cause == 0;
     script.is_anonymous = cause == 2;
-    machine.level.number = LEVEL_0_2;
     if (cause <= 2) IS(connect_with(cause == 1, 0, "", -1), cause == 2);
-    if (cause == 3)
-        OK(zk_write_has_no_reply(&job, &(struct result){ .code = ERR_BAD_MESSAGE }));
-    if (cause == 4) (void) zk_sasl_step(&out, &job, BYTES_LIT(""));
-    if (cause == 5) zk_sasl_reload(&service, &all.sasl);
-    if (cause == 6) zk_log_limit(c, "why", 1);
+    if (cause == 3) (void) zk_sasl_step(&out, &job, BYTES_LIT(""));
+    if (cause == 4) zk_sasl_reload(&service, &all.sasl);
+    if (cause == 5) zk_log_limit(c, "why", 1);
     return logged()[0] != '\0';
 }
 
 static void each_recurring_problem_is_logged_at_once_and_then_at_intervals(void)
 {
-    for (int cause = 0; cause <= 6; cause++) {
-        const uint64_t interval_ms = cause == 6 ? 1000 : 10000;
+    for (int cause = 0; cause <= 5; cause++) {
+        const uint64_t interval_ms = cause == 5 ? 1000 : 10000;
 
         begin();
-        if (cause == 5) strcpy(config.zookeeper_sasl_users, "/");
+        if (cause == 4) strcpy(config.zookeeper_sasl_users, "/");
         for (int round = 0; round < 2; round++) {
             OK(provoke(cause));
-            fake.now_ms += interval_ms - (cause == 5 ? 1000 : 1);
+            fake.now_ms += interval_ms - (cause == 4 ? 1000 : 1);
             OK(!provoke(cause));
-            fake.now_ms += cause == 5 ? 1000 : 1;
+            fake.now_ms += cause == 4 ? 1000 : 1;
         }
         end();
     }
@@ -140,39 +137,6 @@ static void a_session_that_changes_while_it_is_attached_is_reported_as_expired(v
         zk_connect_opened(&out, &job, &(struct result){ .code = code });
         OK(job.ends && out.len == 0);
     }
-    end();
-}
-
-static void below_level_3_ephemeral_creates_continue_the_sequence_of_the_session(void)
-{
-    struct request r = { 0 };
-
-    begin();
-    machine.level.number = LEVEL_0_2;
-    c->one_by_one = true;
-    OK(attach(SESSION, SECRET) == 0 && !c->one_by_one && own->since_ms > 0);
-    zk_fence_request(c, &r, false);
-    IS(r.session, 0);
-    zk_fence_request(c, &r, true);
-    OK(r.session == SESSION && r.seq == 7 && r.ack == 6);
-    end();
-}
-
-static void a_repeated_transaction_ends_only_a_live_connection_of_this_port(void)
-{
-    begin();
-    port->txn(&service, &all, &(struct txn){ .session = SESSION });
-    port->txn(&service, &all,
-              &(struct txn){ .flags = TXN_REPEATED, .session = SESSION + 1 });
-    zk_fence_repeated(&service, NULL,
-                      &(struct txn){ .flags = TXN_REPEATED, .session = SESSION });
-    for (int ending = 1; ending >= 0; ending--) {
-        STR(calls(), "");
-        c->ending = ending;
-        port->txn(&service, &all,
-                  &(struct txn){ .flags = TXN_REPEATED, .session = SESSION });
-    }
-    STR(calls(), "end;");
     end();
 }
 
@@ -330,9 +294,8 @@ static void an_error_that_zookeeper_cannot_express_closes_the_connection(void)
            (struct result){ .code = ERR_NO_NODE, .message = BYTES_LIT("busy: limit x") }),
        JUTE_NO_NODE);
     IS(outcome_of((struct result){ .code = ERR_BAD_MESSAGE }), JUTE_BAD_ARGUMENTS);
-    for (int index = -1; index <= 1; index++) /* 0 is a guard */
-        IS(outcome_of((struct result){ .code = ERR_NODE_EXISTS, .index = index }),
-           index == 0 ? CLOSED : JUTE_NODE_EXISTS);
+    IS(outcome_of((struct result){ .code = ERR_NODE_EXISTS, .index = 1 }),
+       JUTE_NODE_EXISTS);
     expect_reply_to(JUTE_CREATE, "/a");
     port->refuse(&out, &job, ERR_NO_QUORUM, NULL);
     IS(outcome(), CLOSED);
@@ -447,8 +410,6 @@ int main(void)
     TEST(only_the_connect_request_is_limited_to_4_kib);
     TEST(a_read_only_session_needs_data_a_second_without_a_leader_and_its_secret);
     TEST(a_session_that_changes_while_it_is_attached_is_reported_as_expired);
-    TEST(below_level_3_ephemeral_creates_continue_the_sequence_of_the_session);
-    TEST(a_repeated_transaction_ends_only_a_live_connection_of_this_port);
     TEST(a_session_is_renewed_once_after_its_client_spoke);
     TEST(pings_overtake_a_held_request_and_only_new_input_renews_the_session);
     TEST(a_message_renews_its_session_if_the_sweep_is_late);

@@ -230,8 +230,8 @@ static void set_large_acls(uint32_t count)
 
         if (i % 10 > 0) snprintf(path + len, sizeof path - (size_t) len, "/%u", i % 10);
         t.level = LEVEL_0_3;
-        OK(tx_append_acl(&t, bytes_str(path),
-                         (struct node_acl){ .list = bytes_of(list, sizeof list) }));
+        tx_append_acl(&t, bytes_str(path),
+                      (struct node_acl){ .list = bytes_of(list, sizeof list) });
         if (i % 100 == 99) keep();
     }
     keep();

@@ -28,15 +28,6 @@ static enum node_life life_of(const char *path)
     return n.life;
 }
 
-static void earlier_format_levels_get_persistent_directories(void)
-{
-    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_0_3; level++) {
-        grant_at_level(level);
-        IS(life_of("/a"), level < LEVEL_0_3 ? NODE_STAYS : NODE_TRANSIENT);
-        end();
-    }
-}
-
 static void a_touch_and_a_copy_make_nodes_persistent(void)
 {
     uint64_t nodes;
@@ -134,7 +125,6 @@ int main(void)
 {
     seed = tap_seed(1);
     TEST(the_directory_of_a_grant_is_no_guard);
-    TEST(earlier_format_levels_get_persistent_directories);
     TEST(a_touch_and_a_copy_make_nodes_persistent);
     TEST(a_release_does_not_move_the_expiry_cell);
     TEST(a_path_with_the_same_hash_neither_starts_nor_prevents_a_delay);

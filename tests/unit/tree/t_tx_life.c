@@ -29,7 +29,7 @@ static uint64_t expires(const char *path)
 
 /* -- Leases --------------------------------------------------------------------------- */
 
-static void a_lease_needs_an_ephemeral_node_and_level_3(void)
+static void a_lease_needs_an_ephemeral_node(void)
 {
     struct tx_creation how = { .lease_ms = 1000 };
 
@@ -40,8 +40,7 @@ static void a_lease_needs_an_ephemeral_node_and_level_3(void)
     how.lease_ms = TTL_MS_MAX + 1;
     IS(tx_create_as(&t, BYTES_LIT("/l"), BYTES_LIT(""), &how, &created), ERR_BAD_OPTION);
     how.lease_ms = TTL_MS_MAX;
-    t.level = LEVEL_0_3 - 1;
-    IS(tx_create_as(&t, BYTES_LIT("/l"), BYTES_LIT(""), &how, &created), ERR_NOT_ALL_READY);
+    IS(tx_create_as(&t, BYTES_LIT("/l"), BYTES_LIT(""), &how, &created), 0);
 }
 
 /* -- Containers ----------------------------------------------------------------------- */
@@ -432,15 +431,13 @@ static void acls_count_against_the_budget_of_a_full_disk(void)
     IS(t.reserve_bytes, with_acl - acl.len);
     t.reserve_bytes = FULL_RESERVE_BYTES_MAX;
     IS(tx_init_acl(&t, BYTES_LIT("/none"), acl), ERR_DISK_FULL);
-    t.level = LEVEL_0_2; /* which stores even the open ACL as a record */
-    IS(tx_set_acl(&t, BYTES_LIT("/none"), BYTES_LIT(""), -1), ERR_DISK_FULL);
 }
 
 int main(void)
 {
     seed = tap_seed(1);
     begin();
-    TEST(a_lease_needs_an_ephemeral_node_and_level_3);
+    TEST(a_lease_needs_an_ephemeral_node);
     TEST(a_container_goes_with_its_last_child);
     TEST(a_container_that_never_had_a_child_stays);
     TEST(containers_go_upwards_as_far_as_they_are_left_empty);

@@ -256,8 +256,7 @@ static void a_new_acl_costs_more_than_a_change_in_place(void)
     plant("/p", 0, 0);
     enlarge("/p", MIB);
     t.level = LEVEL_0_3;
-    OK(tx_append_acl(&t, BYTES_LIT("/p"),
-                     (struct node_acl){ .list = bytes_of(large, 10) }));
+    tx_append_acl(&t, BYTES_LIT("/p"), (struct node_acl){ .list = bytes_of(large, 10) });
     OK(t.cost >= COST_OF_LOADED_BYTE * MIB);
 }
 
@@ -268,8 +267,8 @@ static void a_deleted_acl_costs_more_than_data(void)
     fresh();
     plant("/p", 0, 0);
     t.level = LEVEL_0_3;
-    OK(tx_append_acl(&t, BYTES_LIT("/p"),
-                     (struct node_acl){ .list = bytes_of(large, ACL_BYTES) }));
+    tx_append_acl(&t, BYTES_LIT("/p"),
+                  (struct node_acl){ .list = bytes_of(large, ACL_BYTES) });
     keep_tx();
     IS(tx_delete(&t, BYTES_LIT("/p"), -1), 0);
     OK(t.cost >= 3 * COST_OF_LOADED_BYTE * ACL_BYTES);

@@ -52,7 +52,7 @@ static void counting_pays_for_acls_although_a_quota_ignores_them(void)
     plant("/p", 0, 0);
     enlarge("/p", 7);
     t.level = LEVEL_0_3;
-    OK(tx_append_acl(&t, BYTES_LIT("/p"), acl));
+    tx_append_acl(&t, BYTES_LIT("/p"), acl);
     keep_tx();
     t.work = &work;
     OK(tx_count_subtree(&t, BYTES_LIT("/p"), 50, &nodes, &bytes));

@@ -256,19 +256,6 @@ static void a_copy_continues_the_sequence_of_its_source(void)
     OK(bytes_equal(buf_bytes(&created), BYTES_LIT("/c/n0000000004")));
 }
 
-static void an_older_format_rejects_only_a_copy_whose_names_would_collide(void)
-{
-    uint64_t nodes;
-
-    used_queue(LEVEL_0_3 - 1);
-    IS(tx_copy(&t, BYTES_LIT("/q"), BYTES_LIT("/c"), &nodes), ERR_BAD_OPTION);
-    IS(tx_raise_sequence(&t, BYTES_LIT("/q"), 5), ERR_BAD_OPTION);
-    IS(t.ops.len, 0);
-    IS(tx_delete(&t, BYTES_LIT("/q/n0000000002"), -1), 0);
-    IS(create("/q/day-2026013100", 0), 0);
-    IS(tx_copy(&t, BYTES_LIT("/q"), BYTES_LIT("/c"), &nodes), 0);
-}
-
 static void a_sequence_counter_only_rises_and_keeps_ten_digits(void)
 {
     struct reader ops;
@@ -426,7 +413,6 @@ int main(void)
     TEST(large_nodes_make_a_step_shorter);
     TEST(a_copy_has_the_data_and_lives_and_begins_anew);
     TEST(a_copy_continues_the_sequence_of_its_source);
-    TEST(an_older_format_rejects_only_a_copy_whose_names_would_collide);
     TEST(a_sequence_counter_only_rises_and_keeps_ten_digits);
     TEST(a_copy_needs_a_free_place_outside_of_its_source);
     TEST(a_copy_that_is_too_large_or_too_deep_changes_nothing);

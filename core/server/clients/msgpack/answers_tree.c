@@ -178,12 +178,10 @@ int answer_tree(struct buf *out, struct job *j, struct listing_page *listing, st
     if (j->unfinished) return 0;
     if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     const uint64_t snapshot = listing_page_end(listing, page.more, j->wants_snapshot);
-    const struct machine *machine = driver_queries(j->conn->service->driver)->machine;
-    const bool has_acls = args.data && machine->level.number >= LEVEL_0_3;
 
     rpc_response_begin(out, j->id);
-    pack_map(out, 3u + (j->class == JOB_LOCAL) + partial + page.hides_data + (snapshot != 0) + has_acls);
-    if (has_acls) put_bool(out, "acls", true);
+    pack_map(out, 3u + (j->class == JOB_LOCAL) + partial + page.hides_data + (snapshot != 0) + args.data);
+    if (args.data) put_bool(out, "acls", true);
     if (snapshot != 0) put_uint(out, "snapshot", snapshot);
     answer_put_age(out, j);
     if (partial) put_bool(out, "partial", true);

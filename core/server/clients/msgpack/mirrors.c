@@ -41,11 +41,6 @@ int mirrors_enable(struct requests *q, struct rpc_values *v, struct job *j)
                  MIRROR_LEASE_MS_MIN, MIRROR_LEASE_MS_MAX);
         return ERR_BAD_OPTION;
     }
-    if (driver_status(j->conn->service->driver).level.number < LEVEL_0_3) {
-        return requests_refuse(v, ERR_NOT_ALL_READY,
-                               "linearizable mirrors require format level 3: complete the "
-                               "cluster's upgrade with `tidelock upgrade finish`");
-    }
     snprintf(text, sizeof text, "%u", (unsigned) lease_ms);
     return write_entry(q, v, j, &v->MIRROR_ENABLE.write, v->MIRROR_ENABLE.path.bytes,
                        &(struct want){ .kind = WANT_CREATE,

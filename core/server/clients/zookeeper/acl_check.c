@@ -260,27 +260,6 @@ bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions)
     return allowed;
 }
 
-struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
-                          const struct node *n)
-{
-    struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
-
-    /* While a batch is being applied, the node can be newer than `zxid`. Refresh the ACL
-     * index to whichever is newer. */
-    legacy_acls_refresh(legacy, driver_view(c->service->driver),
-                        zxid > n->czxid ? zxid : n->czxid);
-    return legacy_acls_resolve(legacy, path, n);
-}
-
-const struct legacy_acls *zk_legacy_acls(struct conn *c)
-{
-    struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
-    struct driver *d = c->service->driver;
-
-    legacy_acls_refresh(legacy, driver_view(d), driver_zxid(d));
-    return legacy;
-}
-
 void zk_acl_put_open(struct buf *out, int32_t permissions)
 {
     jute_put_int(out, 1);

@@ -19,12 +19,6 @@ void zk_acl_put(struct buf *out, struct bytes acl, bool hides);
 /* Appends an ACL that grants `permissions` to everyone. */
 void zk_acl_put_open(struct buf *out, int32_t permissions);
 
-/* The ACL of the node `n` at `path` in the applied state, whose newest transaction is `zxid`. */
-struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
-                          const struct node *n);
-/* Returns the refreshed index of the ACLs that are stored outside their nodes. */
-const struct legacy_acls *zk_legacy_acls(struct conn *c);
-
 bool zk_is_superuser(const struct conn *c); /* the superuser is exempt from all ACLs */
 /* The connection's identities, valid until the next call for any connection. */
 struct bytes zk_identities(const struct conn *c);

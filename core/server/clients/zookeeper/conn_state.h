@@ -6,7 +6,7 @@
 #include "core/jute/ops.h"
 #include "core/sasl/sasl.h"
 #include "core/server/clients/conn.h"
-#include "core/tree/legacy_acls.h"
+#include "core/tree/acl.h"
 
 enum {
     /* The maximum message size without the length prefix. ZooKeeper calls it
@@ -44,12 +44,11 @@ struct zk_conn {
     size_t held_len;
     struct buf logins; /* the client's authenticated identities (core/tree/acl.h) */
     uint32_t ids_count;
-    bool sends_identities; /* every later write includes `logins` (writes.h) */
-    bool is_super;         /* the client is the superuser */
-    bool has_sasl_user;    /* the client has completed a SASL login */
-    bool asked_sasl;       /* the client tried SASL, which is not configured */
-    struct sasl *login;    /* the SASL login in progress, or NULL */
-    struct buf notes;      /* the reply contexts of requests in flight (reply_context.h) */
+    bool is_super;      /* the client is the superuser */
+    bool has_sasl_user; /* the client has completed a SASL login */
+    bool asked_sasl;    /* the client tried SASL, which is not configured */
+    struct sasl *login; /* the SASL login in progress, or NULL */
+    struct buf notes;   /* the reply contexts of requests in flight (reply_context.h) */
     /* The number of bytes at the start of `notes` that were already consumed. */
     size_t notes_taken;
     /* Statistics for four_letter.h. One request at a time is timed. */
@@ -93,10 +92,6 @@ struct zk_all {
     uint64_t anonymous_ms; /* when a client without a user was last logged */
     uint64_t received, sent;
     struct zk_times times;
-    /* The index of separately stored ACLs in the applied state. */
-    struct legacy_acls legacy_acls;
-    /* Time of the last warning that a leader on an older release rejected a write. */
-    uint64_t old_leader_ms;
     struct buf identities; /* the result of zk_identities() */
     struct zk_sasl sasl;
     struct zk_config_node config_node;

@@ -147,32 +147,12 @@ bool zk_connect_request(struct conn *c, struct bytes message)
 
 /* --- fencing a session's earlier connections --- */
 
-bool zk_is_fenced(const struct conn *c)
+/* A connection's epoch is the session's sequence number plus 1. */
+void zk_fence_request(struct conn *c, struct request *r)
 {
-    return driver_queries(c->service->driver)->machine->level.number >= LEVEL_0_3;
-}
+    const struct zk_conn *own = zk_conn_of(c);
 
-/* A connection's epoch is the session's sequence number plus 1. The sequence number exists
- * at every format level, so a connection that was opened before the upgrade to level 3 also
- * has a valid epoch. */
-void zk_fence_request(struct conn *c, struct request *r, bool ephemeral)
-{
-    struct zk_conn *own = zk_conn_of(c);
-
-    if (zk_is_fenced(c)) {
-        r->fence = (struct request_fence){ .session = own->session, .epoch = own->seq + 1 };
-    } else if (ephemeral) {
-        r->session = own->session;
-        r->seq = ++own->seq;
-        r->ack = r->seq - 1;
-    }
-}
-
-void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct txn *t)
-{
-    struct conn *c = (t->flags & TXN_REPEATED) != 0 ? attached_conn(s, t->session) : NULL;
-
-    if (c != NULL && c->all == all && conn_hears(c)) conn_end(c);
+    r->fence = (struct request_fence){ .session = own->session, .epoch = own->seq + 1 };
 }
 
 /* Creates the job that starts a new epoch for a resumed session. The new job runs after
@@ -267,11 +247,7 @@ int zk_connect_attached(struct buf *out, struct job *j)
     own->seq = s.last;
     /* Report at most the session's original timeout, because resuming does not extend it. */
     if (s.timeout_ms < own->timeout_ms) own->timeout_ms = s.timeout_ms;
-    if (zk_is_fenced(j->conn)) {
-        start_epoch(j);
-    } else {
-        begin(out, j, j->renew);
-    }
+    start_epoch(j);
     return 0;
 }
 

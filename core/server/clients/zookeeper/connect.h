@@ -6,7 +6,7 @@
  * client tries another server. Any message from a client renews its session. Renewals
  * are sent to the leader once a second.
  *
- * From format level 3 on, a session is resumed in two steps. A confirmed read checks the
+ * A session is resumed in two steps. A confirmed read checks the
  * password, and a write then fences the session's earlier connections
  * (core/resolver/sessions/session_fence.h). The client gets its response after both. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
@@ -22,18 +22,9 @@ void zk_connect_opened(struct buf *out, struct job *j, const struct result *r);
 int zk_connect_attached(struct buf *out, struct job *j);
 void zk_connect_rejected(struct buf *out, struct job *j, int code);
 
-/* Whether the cluster's format level allows fenced writes. */
-bool zk_is_fenced(const struct conn *c);
 /* Adds the connection's session and epoch to a write, so that the leader can reject writes
- * from the session's earlier connections. Format levels below 3 have no epochs. There, a
- * write that creates an ephemeral node gets the session and a sequence number, and other
- * writes are sent unchanged. */
-void zk_fence_request(struct conn *c, struct request *r, bool ephemeral);
-
-/* Closes the session's connection if `t` repeats a sequence number. Below format level 3, a
- * session's old and new connections can use the same number. The new connection would then
- * receive the result of the old connection's write. */
-void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct txn *t);
+ * from the session's earlier connections. */
+void zk_fence_request(struct conn *c, struct request *r);
 
 /* For client_protocol.sweep: renews the session, or disconnects a client that this server
  * cannot serve. */

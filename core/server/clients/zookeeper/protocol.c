@@ -30,7 +30,6 @@ static void open_all(struct service *s, void *own)
 
     zk_sasl_reload(s, &all->sasl);
     all->seed = os_random();
-    legacy_acls_init(&all->legacy_acls, all->seed);
     list_init(&all->listings);
     list_init(&all->counts);
 }
@@ -38,7 +37,6 @@ static void open_all(struct service *s, void *own)
 static void close_all(void *own)
 {
     zk_listings_clear(own);
-    legacy_acls_clear(&((struct zk_all *) own)->legacy_acls);
     buf_fini(&((struct zk_all *) own)->identities);
     sasl_users_fini(&((struct zk_all *) own)->sasl.users);
     buf_fini(&((struct zk_all *) own)->config_node.data);
@@ -211,7 +209,7 @@ static void result(struct buf *out, struct job *j, const struct result *r)
         refuse(out, j, ERR_OVER_QUOTA, NULL);
     } else if (waits_for_migration(r)) {
         fail_for_migration(out, j);
-    } else if (zk_write_has_no_reply(j, r)) {
+    } else if (zk_write_has_no_reply(r)) {
         j->ends = true;
     } else if (j->method == JUTE_MULTI) {
         zk_multi_written(out, j, r);
@@ -225,7 +223,7 @@ static void result(struct buf *out, struct job *j, const struct result *r)
 
 static void follow_txn(struct service *s, void *all, const struct txn *t)
 {
-    zk_fence_repeated(s, all, t);
+    (void) s;
     zk_counts_follow(all, t->ops);
     zk_listings_follow(all, t->ops);
 }

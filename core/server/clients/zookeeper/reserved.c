@@ -1,5 +1,6 @@
 #include "core/server/clients/zookeeper/reserved.h"
 
+#include "core/jute/stored_acl.h"
 #include "core/server/clients/job_read.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/zookeeper/acl_check.h"
@@ -86,8 +87,7 @@ bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
     *n = (struct zk_node){ .data = BYTES_LIT(""), .given = is_given(path) };
     if (zk_path_is_hidden(path)) return false;
     if (node_read(v, path, &node)) {
-        const struct node_acl acl =
-            zk_acl_of(c, driver_zxid(c->service->driver), path, &node);
+        const struct node_acl acl = { node.acl, node.aversion };
 
         meter_add(c, node_bytes(&node) / METER_DATA_BYTES);
         n->stat = node_stat(&node);

@@ -87,10 +87,6 @@ static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
  * it, and could never send another request. */
 static int set_watch(struct job *j, struct bytes path, enum zk_watch kind, bool filtered)
 {
-    /* Refresh the ACL index now, because this watch's events are checked against it. A
-     * refresh at the time of a delete event would be too late: the node's ACL record is
-     * deleted with the node. */
-    (void) zk_legacy_acls(j->conn);
     return arm(j->conn, path, kind, filtered) ? JUTE_OK : JUTE_QUOTA_EXCEEDED;
 }
 
@@ -178,12 +174,10 @@ static bool find_subject(struct conn *c, const struct event *e, uint64_t zxid,
 {
     struct driver *d = c->service->driver;
     struct deletions *deletions = &driver_queries(d)->machine->deletions;
-    const struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
     const bool exists = e->kind != EVENT_DELETED && node_read(driver_view(d), e->path, n);
 
     if (exists && n->czxid < zxid) return true;
-    if (deletions->acls.len == 0 && list_empty(&legacy->all) && !(exists && n->acl.len > 0))
-        return false;
+    if (deletions->acls.len == 0 && !(exists && n->acl.len > 0)) return false;
     return deletions_find(deletions, e->path, n) || exists;
 }
 
@@ -195,8 +189,7 @@ static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
     /* Counts half the usual cost of a read, because the node is already cached. */
     meter_add(c, METER_NODE_STEPS / 2 + e->path.len / METER_DATA_BYTES);
     if (zk_path_is_hidden(e->path)) return false;
-    return !find_subject(c, e, zxid, &n) ||
-           zk_acl_allows(c, zk_acl_of(c, zxid, e->path, &n).list, ACL_READ);
+    return !find_subject(c, e, zxid, &n) || zk_acl_allows(c, n.acl, ACL_READ);
 }
 
 /* Decides what a watch reports when a special node such as /zookeeper is first stored.

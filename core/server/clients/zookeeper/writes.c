@@ -14,8 +14,7 @@
 static const int64_t TTL_MAX = (INT64_C(1) << 40) - 1;
 
 enum {
-    ENVELOPE_BYTES_MAX = 128,   /* the maximum size of a request without its operations */
-    OLD_LEADER_LINE_MS = 10000, /* the minimum time between log lines about an old leader */
+    ENVELOPE_BYTES_MAX = 128, /* the maximum size of a request without its operations */
 };
 
 /* --- one operation --- */
@@ -25,7 +24,6 @@ void zk_want_add(struct zk_write_ops *ops, const struct want *w)
     want_encode(&ops->wants, w);
     ops->count++;
     ops->ephemeral |= (w->flags & TX_EPHEMERAL) != 0;
-    ops->has_acl |= w->acl.len > 0 || w->kind == WANT_SET_ACL;
 }
 
 static bool is_sequential(int32_t flags)
@@ -166,53 +164,26 @@ int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops
 
 /* --- requests --- */
 
-/* True if this write must include the client's identities. After one such write, all later
- * writes of the connection include them too. A 0.2.0 leader rejects writes with identities,
- * and must not accept a later write after rejecting an earlier one. */
-static bool sends_identities(struct conn *c, const struct zk_write_ops *ops)
-{
-    struct zk_conn *own = zk_conn_of(c);
-
-    own->sends_identities = own->sends_identities || ops->has_acl || zk_is_fenced(c) ||
-                            zk_legacy_acls(c)->root_czxid != 0;
-    return own->sends_identities;
-}
-
-/* Appends the guards that precede the operations, and returns their number. */
-static uint32_t put_guards(struct buf *out, struct conn *c, const struct zk_write_ops *ops)
-{
-    const uint64_t session = zk_conn_of(c)->session;
-
-    if (sends_identities(c, ops)) {
-        want_encode(out, &(struct want){ .kind = WANT_ZOOKEEPER,
-                                         .token = session,
-                                         .data = zk_identities(c) });
-        return 1;
-    }
-    want_encode(out, &(struct want){ .kind = WANT_ALIVE, .token = session });
-    want_encode(out, &(struct want){ .kind = WANT_CHECK_ABSENT,
-                                     .path = BYTES_LIT(STORED_ACL_ROOT) });
-    return 2;
-}
-
 bool zk_wants_send(struct job *j, const struct zk_write_ops *ops)
 {
-    const uint32_t wants_max = zk_is_fenced(j->conn) ? REQUEST_WANTS_MAX : MULTI_OPS_MAX;
     struct buf all = { 0 };
 
     /* Reserve enough space that the buffer usually does not have to grow. */
     buf_reserve(&all, ENVELOPE_BYTES_MAX + ops->wants.len);
-    j->guards = put_guards(&all, j->conn, ops);
+    want_encode(&all, &(struct want){ .kind = WANT_ZOOKEEPER,
+                                      .token = zk_conn_of(j->conn)->session,
+                                      .data = zk_identities(j->conn) });
+    j->guards = 1;
     buf_put_bytes_raw(&all, buf_bytes(&ops->wants));
     struct request r = { .kind = REQUEST_WRITE,
-                         .single = j->method != JUTE_MULTI && j->guards == 1,
+                         .single = j->method != JUTE_MULTI,
                          .wants_count = j->guards + ops->count,
                          .wants = buf_bytes(&all) };
     const bool fits =
-        r.wants_count <= wants_max && all.len <= RPC_BYTES_MAX - ENVELOPE_BYTES_MAX;
+        r.wants_count <= REQUEST_WANTS_MAX && all.len <= RPC_BYTES_MAX - ENVELOPE_BYTES_MAX;
 
     if (fits) {
-        zk_fence_request(j->conn, &r, ops->ephemeral);
+        zk_fence_request(j->conn, &r);
         job_build_write(j, &r);
         /* Setting j->session makes dispatch.c reject the job if the session is no longer
          * attached to this connection. */
@@ -267,29 +238,9 @@ bool zk_is_created(const struct result_part *part, struct bytes path)
            (path.len == 0 || memcmp(part->path.ptr, path.ptr, path.len) == 0);
 }
 
-static bool is_from_old_leader(struct conn *c, const struct result *r)
+bool zk_write_has_no_reply(const struct result *r)
 {
-    struct zk_all *all = c->all;
-    const uint64_t now_ms = uv_now(c->service->loop);
-
-    if (r->code != ERR_BAD_MESSAGE || zk_is_fenced(c)) return false;
-    if (all->old_leader_ms == 0 || now_ms - all->old_leader_ms >= OLD_LEADER_LINE_MS) {
-        all->old_leader_ms = now_ms;
-        log_line(LOG_WARN, "clients",
-                 "msg=\"a ZooKeeper client was disconnected\" why=\"the leader's Tidelock "
-                 "version is too old to check ZooKeeper ACLs: transfer leadership to an "
-                 "upgraded server\"");
-    }
-    return true;
-}
-
-bool zk_write_has_no_reply(const struct job *j, const struct result *r)
-{
-    /* The guard that no ACL exists (put_guards()) fails if the leader has stored an ACL
-     * that this server has not applied yet. ZooKeeper has no error for this case. */
-    if (r->code == ERR_NODE_EXISTS && r->index >= 0 && r->index < (int64_t) j->guards)
-        return true;
-    return r->code != 0 && (zk_error_of(r->code) == 0 || is_from_old_leader(j->conn, r));
+    return r->code != 0 && zk_error_of(r->code) == 0;
 }
 
 void zk_written(struct buf *out, struct job *j, const struct result *r)

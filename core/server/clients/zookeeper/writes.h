@@ -1,14 +1,8 @@
 /* writes.h -- the ZooKeeper requests that go through the Paxos log.
  *
- * A write changes nothing once its session has expired or, from format level 3 on, has
- * moved to another connection (connect.h). Below level 3, the session's old and new
- * connections can use the same sequence number, so a write can receive another write's
- * result. The server must decode such a result safely, and never sends it to the client.
- *
- * This server only validates the arguments. The leader checks the ACLs, with the identities that
- * the write carries (core/resolver/zookeeper_writes.h). A leader of release 0.2.0 cannot
- * do that, so it rejects every write while an ACL exists. The connection then closes, and the
- * client moves to another server. */
+ * A write changes nothing once its session has expired or has moved to another connection
+ * (connect.h). This server only validates the arguments. The leader checks the ACLs, with the
+ * identities that the write carries (core/resolver/zookeeper_writes.h). */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WRITES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_WRITES_H
 
@@ -21,7 +15,7 @@ void zk_multi_ask(struct job *j, struct bytes body);
 void zk_written(struct buf *out, struct job *j, const struct result *r);
 void zk_multi_written(struct buf *out, struct job *j, const struct result *r);
 /* True if ZooKeeper has no error code for this result. The connection must then close. */
-bool zk_write_has_no_reply(const struct job *j, const struct result *r);
+bool zk_write_has_no_reply(const struct result *r);
 
 /* --- shared by single writes and multis --- */
 
@@ -29,7 +23,6 @@ struct zk_write_ops {
     struct buf wants;
     uint32_t count;
     bool ephemeral; /* some operation creates an ephemeral node */
-    bool has_acl;   /* some operation stores an ACL */
 };
 
 void zk_want_add(struct zk_write_ops *ops, const struct want *w);
