@@ -119,6 +119,7 @@ barrier.about.leave = {
   errors = { not_found = "The barrier does not exist." },
 }
 function barrier.leave(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "barrier")
   local path <const> = args.path
   local members <const>, leaver <const> = path .. "/members", path .. "/leavers/" .. tx.id

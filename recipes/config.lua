@@ -229,6 +229,7 @@ config.about.get = {
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
 }
 function config.get(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   if newest == 0 and not args.version then return nil end
@@ -331,6 +332,7 @@ config.about.watch = {
   result = version_with { data = "bytes?", skipped = "boolean?", anew = "boolean?" },
 }
 function config.watch(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
@@ -351,6 +353,7 @@ config.about.await = {
   result = version_with { skipped = "boolean?", anew = "boolean?" },
 }
 function config.await(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
@@ -426,6 +429,7 @@ config.about.get_many = {
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
 }
 function config.get_many(tx, args)
+  tx:overdraft()
   return { items = config.get_all(tx, args) }
 end
 
@@ -452,6 +456,7 @@ config.about.get_all = {
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
 }
 function config.get_all(tx, args)
+  tx:overdraft()
   tx:check(args, { items = "table" })
   check_group(tx, args, "items", function(_, item)
     tx:check(item, { path = "path", version = "natural?" })

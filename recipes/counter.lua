@@ -47,6 +47,7 @@ counter.about.add = {
   },
 }
 function counter.add(tx, args)
+  tx:overdraft("data")
   tx:check_kind(args.path, "counter")
   tx:reserve(args.path)
   local value <const> = read(tx, args.path)

@@ -74,8 +74,9 @@ end
 local function take_office(tx, args)
   local leader <const>, heir <const> = args.path .. "/leader", args.path .. "/heir"
   if read_heir(tx, args.path) then tx:delete(heir) end
-  tx:grant(leader, args.value, args.delay)
-  return { path = leader, token = tx.zxid, value = args.value }
+  local term <const> = tx:grant(leader, args.value, args)
+  term.value = args.value
+  return term
 end
 
 -- What there is to know of a leader, or nil.
@@ -107,6 +108,7 @@ end
 
 election.about.campaign = {
   doc = "Joins the election as a candidate, and waits until the caller is elected.",
+  grant = { release = "resign", exclusive = true, own_try = true },
   waits = true,
   args = {
     path = "path",
@@ -190,14 +192,17 @@ end
 election.about.resign = {
   doc = "Gives up the leadership, so that the next candidate is elected.",
   args = { path = "path", token = "integer", ["..."] = "any" },
-  result = { resigned = { "boolean", doc = "False if the token did not belong to the current leader." } },
+  result = {
+    resigned = { "boolean", doc = "False if the token did not belong to the current leader." },
+    released = { "boolean", doc = "The same as `resigned`." },
+  },
 }
 function election.resign(tx, args)
   tx:check_kind(args.path, "election", args.token)
   local current <const> = describe(tx, directory(tx, args.path))
   local resigned <const> = current ~= nil and current.token == args.token
   if resigned then tx:release(current.path) end
-  return { resigned = resigned }
+  return { resigned = resigned, released = resigned }
 end
 
 election.about.transfer = {
@@ -214,6 +219,7 @@ election.about.transfer = {
   errors = { not_leader = NOT_LEADER, not_found = "The candidate does not exist." },
 }
 function election.transfer(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "election", args.token)
   local path <const> = check_term(tx, args)
   local place <const> = path .. "/queue/" .. args.to

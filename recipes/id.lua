@@ -16,7 +16,7 @@ id.about = { _declarations = 1, _doc = "Unique IDs, either permanent or leased t
 
 local COUNT_MAX <const> = 1000000000
 local SIZE_MAX <const> = 1024 -- of a pool: the lowest free number is looked for one by one
-local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
+local NO_DELAY <const> = { delay = 0 }
 
 local function highest(tx, path)
   local text <const> = tx:get(path)
@@ -35,6 +35,7 @@ id.about.next = {
   errors = { overflow = { doc = "The sequence has run out of numbers.", fields = { last = "natural" } } },
 }
 function id.next(tx, args)
+  tx:overdraft("data")
   tx:check_kind(args.path, "id")
   tx:reserve(args.path)
   local count <const>, before <const> = args.count or 1, highest(tx, args.path)
@@ -64,6 +65,7 @@ end
 id.about.lease = {
   doc = "Reserves the lowest free number for the caller's session. The numbers range from 0 to `size - 1`. Use it " ..
         "to assign shards, worker numbers or ports.",
+  grant = { release = "release", own_try = true },
   waits = true,
   args = {
     path = "path",
@@ -81,8 +83,9 @@ function id.lease(tx, args)
   local number <const> = not ahead and find_free(tx, args.path, args.size) or nil
   if number then
     if mine then tx:leave(args.path) end
-    local node <const> = tx:create(lease_of(args.path, number), nil, EPHEMERAL)
-    return { number = number, path = node, token = tx.zxid }
+    local lease <const> = tx:grant(lease_of(args.path, number), nil, NO_DELAY)
+    lease.number = number
+    return lease
   end
   if args.try then return nil end
   if not mine then tx:enter(args.path) end

@@ -66,6 +66,7 @@ latch.about.count_down = {
   errors = { not_found = NOT_FOUND },
 }
 function latch.count_down(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "latch")
   local before <const>, count <const> = read(tx, args.path)
   local left <const> = math.max(0, before - (args.by or 1))

@@ -109,6 +109,7 @@ limiter.about.take = {
                                  "(`burst`).", fields = { burst = "natural" } } },
 }
 function limiter.take(tx, args)
+  tx:overdraft("data")
   local per <const>, burst <const>, cost <const> = check(tx, args)
   local parts, since <const> = read(tx, args.path, burst)
   local now <const> = tx:clock()

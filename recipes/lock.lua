@@ -37,13 +37,10 @@
 local lock <const> = {}
 lock.about = { _declarations = 1, _doc = "An exclusive lock on one or several resources, with fencing tokens." }
 
-local DELAY_MS <const>, DELAY_MS_MAX <const> = 5000, 60000
-local NO_DELAY <const> = { no_delay = true }
-local PLAIN_GRANT <const> = { ephemeral = true, parents = true, transient = true, linger = DELAY_MS }
+local DELAY_MS_MAX <const> = 60000
 local MAX_HOLD_MS_MIN <const>, MAX_HOLD_MS_MAX <const> = 100, 30 * 24 * 3600000
 local PATHS_MAX <const> = 64
--- L6: the holder's timer may fire this late, and its clock may be slow by one part in DRIFT.
-local GRACE_MS <const>, DRIFT <const> = 250, 500
+local NO_DELAY <const> = { no_delay = true }
 
 local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for the lock." }
 local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
@@ -61,24 +58,9 @@ local function held_by(tx, holder)
   return stat and stat.ephemeralOwner ~= 0 and stat.ephemeralOwner or nil
 end
 
--- How long the holder may rely on its grant; nil if it has no maximum hold time.
-local function remaining(tx, holder)
-  local lease <const> = tx:lease(holder)
-  return lease and math.max(0, (lease - GRACE_MS) * DRIFT // (DRIFT + 1))
-end
-
 local function grant(tx, args, holder)
-  if not args.delay and not args.max_hold then
-    return { path = tx:create(holder, "1", PLAIN_GRANT), token = tx.zxid }
-  end
-  local delay <const>, max_hold <const> = args.delay or DELAY_MS, args.max_hold
-  local options <const> = { ephemeral = true, parents = true, transient = true,
-                            linger = delay > 0 and delay or nil }
-  if max_hold then options.lease = max_hold + (max_hold + DRIFT - 1) // DRIFT + GRACE_MS end
-  tx:create(holder, args.delay and delay > 0 and "+1" or "1", options)
-  local granted <const> = { path = holder, token = tx.zxid }
-  if max_hold then granted.remaining = remaining(tx, holder) end
-  return granted
+  if not args.delay and not args.max_hold then return tx:grant(holder, "1") end
+  return tx:grant(holder, args.delay and args.delay > 0 and "+1" or "1", args)
 end
 
 -- Keeps the "+" of an explicit delay.
@@ -88,7 +70,7 @@ end
 
 -- One more hold of the session that holds already.
 local function hold_again(tx, args, holder)
-  local left <const> = remaining(tx, holder)
+  local left <const> = tx:remaining(holder)
   if args.max_hold and not left then
     tx:fail("cannot add max_hold in a reentrant call, because this session already holds the lock without a time " ..
             "limit: pass max_hold when you first acquire the lock",
@@ -113,6 +95,7 @@ end
 
 lock.about.acquire = {
   doc = "Waits for the lock and acquires it.",
+  grant = { release = "release", exclusive = true, own_try = true },
   waits = true,
   args = {
     path = "path",
@@ -131,7 +114,6 @@ lock.about.acquire = {
                         "a time limit." },
 }
 function lock.acquire(tx, args)
-  if args.max_hold then tx:require_level(3, "max_hold") end
   local holder <const> = args.path .. "/holder"
   if tx:check_kind(args.path, "lock") and not tx:delay(holder) then -- no holder and no queue
     tx:reserve(args.path)
@@ -144,22 +126,12 @@ function lock.acquire(tx, args)
     return hold_again(tx, args, holder)
   end
 
-  local mine <const>, ahead <const> = tx:place(args.path)
-  local next_up <const> = not ahead and not tx:exists(holder)
-  local delay, delay_record
-  if next_up then delay, delay_record = tx:delay(holder) end
-  if next_up and not delay then
-    if mine then tx:leave(args.path) end
-    return grant(tx, args, holder)
-  end
-
-  if args.try then return nil end
-  if not mine then tx:enter(args.path, tx.id) end
-  if delay then return tx:wait(holder, delay_record, { within = delay }) end
-  if args.reentrant then -- an earlier call of this session may get it first
-    return tx:wait(ahead or holder, tx:owned(args.path .. "/queue") or holder)
-  end
-  return tx:wait_gone(ahead, holder) -- run me again when nobody is before me
+  local is_mine <const>, wait <const> = tx:take_turn(args.path, holder, { data = tx.id, try = args.try })
+  if is_mine then return grant(tx, args, holder) end
+  if not (wait and args.reentrant) then return wait end
+  -- An earlier call of this session may get the lock first.
+  local blocker <const> = select(2, tx:place(args.path)) or tx:exists(holder) and holder
+  return blocker and tx:wait(blocker, tx:owned(args.path .. "/queue") or holder) or wait
 end
 
 local function sorted_set(paths)
@@ -204,6 +176,7 @@ end
 
 lock.about.acquire_all = {
   doc = "Waits for several locks, and acquires all of them in one transaction.",
+  grant = { release = "release", own_try = true },
   waits = true,
   args = {
     paths = { "list", of = "path", min = 1, max = PATHS_MAX },
@@ -217,7 +190,6 @@ lock.about.acquire_all = {
   } },
 }
 function lock.acquire_all(tx, args)
-  tx:require_level(3, "lock.acquire_all")
   local paths <const> = sorted_set(args.paths)
   for _, path in ipairs(paths) do
     tx:check_kind(path, "lock")
@@ -290,7 +262,7 @@ function lock.remaining(tx, args)
   tx:check_kind(args.path, "lock", args.token)
   local holder <const> = find_grant(tx, args.path, args.token)
   if not holder then return { remaining = 0 } end
-  return { remaining = remaining(tx, holder) }
+  return { remaining = tx:remaining(holder) }
 end
 
 lock.about.holder = {

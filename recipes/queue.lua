@@ -12,7 +12,7 @@
 --           <path>/look                  the claimed item from which on to look for one that
 --                                        is abandoned: the last one that was found
 --           An item is TRACKED once it has an ID, a delay, max_attempts, a lease or a retry. Only
---           then does the queue have these nodes, which require format level 3:
+--           then does the queue have these nodes:
 --           <path>/.meta/ids/<id>        its record: {attempts, max, priority, node, error, unused}
 --           <path>/.meta/names/<item>    its ID. The item gets a new name each time it is queued
 --           <path>/.meta/delayed         null data; "" makes the next taker skip the moves of due items
@@ -353,7 +353,6 @@ function queue.add(tx, args)
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   local is_tracked <const> = args.id or args.max_attempts or args.delay and args.delay > 0
-  if is_tracked then tx:require_level(3, "a queue item with id, delay or max_attempts") end
   if args.id then
     if args.id:sub(1, 1) == "#" then
       tx:fail("the item's `id` must not start with #, which is reserved for generated IDs",
@@ -432,6 +431,7 @@ queue.about.take = {
   } },
 }
 function queue.take(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   return serve(tx, args, take_it)
@@ -456,6 +456,7 @@ queue.about.claim = {
   doc = "Waits for the next item and claims it, so that no other worker receives it. Call `queue.done` when you " ..
         "have processed the item. If your session ends first, the item is delivered again. A queue supports " ..
         "thousands of claimed items at a time.",
+  grant = { release = "give_back", own_try = true },
   waits = true,
   args = {
     path = "path",
@@ -474,7 +475,7 @@ queue.about.claim = {
   } },
 }
 function queue.claim(tx, args)
-  if args.lease then tx:require_level(3, "queue.claim with a lease") end
+  tx:overdraft()
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   return serve(tx, args, claim_it)
@@ -531,10 +532,13 @@ queue.about.give_back = {
                                              "`max_attempts`), and ignored otherwise." },
     ["..."] = "any",
   },
-  result = { returned = { "boolean", doc = "False if the worker had already lost or given up its claim " ..
-                                           "on the item." } },
+  result = {
+    returned = { "boolean", doc = "False if the worker had already lost or given up its claim on the item." },
+    released = { "boolean", doc = "The same as `returned`." },
+  },
 }
 function queue.give_back(tx, args)
+  tx:overdraft()
   local item <const>, path <const>, record <const> = end_claim(tx, args)
   if record and not args.unused then
     local reason <const> = type(args.error) == "string" and args.error or "the worker returned the item to the queue"
@@ -546,7 +550,7 @@ function queue.give_back(tx, args)
     record.attempts, record.unused = record.attempts - 1, true
     save(tx, path, record)
   end
-  return { returned = item ~= nil }
+  return { returned = item ~= nil, released = item ~= nil }
 end
 
 queue.about.retry = {
@@ -566,7 +570,7 @@ queue.about.retry = {
   },
 }
 function queue.retry(tx, args)
-  tx:require_level(3, "queue.retry")
+  tx:overdraft()
   local item <const>, path <const>, record = end_claim(tx, args)
   if not item then return { returned = false, dead = false } end
   if not record then
@@ -668,6 +672,7 @@ queue.about.requeue = {
   result = { requeued = "boolean" },
 }
 function queue.requeue(tx, args)
+  tx:overdraft()
   local record <const> = find_named(tx, args)
   local is_dead <const> = record and (record.node == "/.meta/dead/" .. args.id or
                                       is_unmoved_dead(tx, args.path, record))

@@ -142,7 +142,7 @@ test("an item that is given back comes before all others", function(t)
   local claim <const> = worker:call("queue.claim", { path = "/q" })
   t:equal(worker:call("queue.give_back",
                       { path = "/q", item = claim.item, token = claim.token }),
-          { returned = true })
+          { returned = true, released = true })
   t:equal(value_of(take(t)), "one")
   t:equal(value_of(take(t)), "two")
 end)

@@ -288,6 +288,7 @@ end
 registry.about.join = {
   doc = "Registers a member for the lifetime of the session. If the same session joins again with the same ID, the " ..
         "call updates the member's state and data.",
+  grant = { release = "leave" },
   args = {
     path = "path",
     id = "string",
@@ -308,7 +309,6 @@ registry.about.join = {
 }
 function registry.join(tx, args)
   local timeout <const> = args.health_timeout
-  if timeout then tx:require_level(3, "health_timeout") end
   tx:check_kind(args.path, "registry")
   check_id(tx, args.id)
   if tx.session == 0 then tx:fail("a client needs a session to join a registry", { code = "no_session" }) end
@@ -345,6 +345,7 @@ registry.about.update = {
   errors = { not_found = "The member does not exist." },
 }
 function registry.update(tx, args)
+  if not args.data then tx:overdraft() end
   tx:check_kind(args.path, "registry")
   check_id(tx, args.id)
   local text <const> = tx:get(member_of(args.path, args.id))
@@ -381,16 +382,20 @@ end
 registry.about.leave = {
   doc = "Removes a member from the registry.",
   args = MEMBER_ARGS,
-  result = { left = { "boolean", doc = "False if there was no such member." } },
+  result = {
+    left = { "boolean", doc = "False if there was no such member." },
+    released = { "boolean", doc = "The same as `left`." },
+  },
 }
 function registry.leave(tx, args)
+  tx:overdraft()
   local find <const> = args.token and find_granted or find_named
   local path <const>, id <const> = find(tx, args)
   if path then
     settle(tx, path)
     remove(tx, path, id)
   end
-  return { left = path ~= nil }
+  return { left = path ~= nil, released = path ~= nil }
 end
 
 local function set_state(tx, path, id, state)
@@ -405,6 +410,7 @@ registry.about.heartbeat = {
   result = { member = { "boolean", doc = "False if there is no such member." } },
 }
 function registry.heartbeat(tx, args)
+  tx:overdraft()
   local find <const> = args.token and find_granted or find_named
   local path <const>, id <const> = find(tx, args)
   if not path then return { member = false } end
@@ -432,6 +438,7 @@ end
 
 -- The group's timer. A large group takes several steps, each of which continues `after` a member.
 function registry._check_health(tx, args)
+  tx:overdraft()
   local directory <const> = args.path .. "/.health"
   if not args.after then
     if tx:get(directory) ~= tostring(args.due) then return end -- an earlier timer has replaced it
@@ -679,6 +686,7 @@ registry.about.changes = {
   },
 }
 function registry.changes(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "registry")
   local directory <const>, found <const> = args.path .. "/.changes", array {}
   if is_open(tx, args.path) then settle(tx, args.path) else drop_imported(tx, args.path) end

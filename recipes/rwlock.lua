@@ -58,8 +58,9 @@ local function open(tx, path)
   end
 end
 
-local function grant(tx, node, delay)
-  return { path = tx:grant(node, "1", delay), token = tx.zxid }
+-- Exchanges one grant for another with the same lock delay.
+local function exchange(tx, old, new)
+  return tx:grant(new, "1", { delay = select(2, tx:release(old)) })
 end
 
 -- The node by which this session has the lock already, or nil.
@@ -79,47 +80,41 @@ local function hold_again(tx, path, node, writes)
   return { path = node, token = tx:stat(node).czxid }
 end
 
--- What the first in the queue waits for: what stands in its way, or nil.
-local function obstacle(tx, path, writes)
-  for _, node in ipairs { path .. "/writer", path .. "/upgrade" } do
-    if tx:exists(node) then return node end
-  end
-  return writes and tx:first(path .. "/readers") or nil
-end
-
--- The delay of a grant that another session deleted, if it excludes this call, and its record.
-local function find_delay(tx, path, writes)
+-- The delay of a grant that another session deleted, and its record.
+local function find_delay(tx, path)
   local delay <const>, record <const> = tx:delay(path .. "/writer")
-  if delay or not writes then return delay, record end
+  if delay then return delay, record end
   return tx:delay(path .. "/readers")
 end
 
+local function take_turn(tx, path, options)
+  if options.data == "read" then return tx:take_turn(path, path .. "/writer", path .. "/upgrade", options) end
+  return tx:take_turn(path, path .. "/writer", path .. "/upgrade", path .. "/readers/", options)
+end
+
+-- An earlier call of this session may get the lock first, so this one also waits for that call's place.
+local function wait_reentrantly(tx, path, writes)
+  local blocker = select(2, tx:place(path))
+  for _, node in ipairs { path .. "/writer", path .. "/upgrade" } do blocker = blocker or tx:exists(node) and node end
+  blocker = blocker or writes and tx:first(path .. "/readers")
+  return blocker and tx:wait(blocker, tx:owned(path .. "/queue") or blocker)
+end
+
 local function acquire(tx, args, what)
-  tx:check_kind(args.path, "rwlock")
-  open(tx, args.path)
-  local held <const> = args.reentrant and find_hold(tx, args.path)
-  if held then return hold_again(tx, args.path, held, what == "write") end
+  local path <const>, writes <const> = args.path, what == "write"
+  tx:check_kind(path, "rwlock")
+  open(tx, path)
+  local held <const> = args.reentrant and find_hold(tx, path)
+  if held then return hold_again(tx, path, held, writes) end
 
-  local mine <const>, before <const> = tx:place(args.path)
-  local ahead <const> = before or obstacle(tx, args.path, what == "write")
-  local delay, delay_record
-  if not ahead then delay, delay_record = find_delay(tx, args.path, what == "write") end
-
-  if not ahead and not delay then
-    if mine then tx:leave(args.path) end
-    return grant(tx, args.path .. (what == "write" and "/writer" or "/readers/" .. tx.id), args.delay)
-  end
-  if args.try then return nil end
-  if not mine then tx:enter(args.path, what) end
-  if delay then return tx:wait(delay_record, { within = delay }) end
-  if args.reentrant then -- an earlier call of this session may get it first
-    return tx:wait(ahead, tx:owned(args.path .. "/queue") or ahead)
-  end
-  return tx:wait(ahead)
+  local is_mine <const>, wait <const> = take_turn(tx, path, { data = what, try = args.try })
+  if is_mine then return tx:grant(path .. (writes and "/writer" or "/readers/" .. tx.id), "1", args) end
+  return wait and args.reentrant and wait_reentrantly(tx, path, writes) or wait
 end
 
 rwlock.about.read = {
   doc = "Waits for the read lock (shared access) and acquires it.",
+  grant = { release = "release", own_try = true },
   waits = true,
   args = {
     path = "path",
@@ -138,6 +133,7 @@ end
 
 rwlock.about.write = {
   doc = "Waits for the write lock (exclusive access) and acquires it.",
+  grant = { release = "release", exclusive = true, own_try = true },
   waits = true,
   args = {
     path = "path",
@@ -189,6 +185,7 @@ rwlock.about.upgrade = {
   doc = "Upgrades a read lock to the write lock. The call waits until all other readers have released their locks. " ..
         "It is served before any other waiting call. The result has a new path and token, which replace those of " ..
         "the read lock.",
+  grant = { release = "release", own_try = true },
   waits = true,
   args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
@@ -201,6 +198,7 @@ rwlock.about.upgrade = {
   },
 }
 function rwlock.upgrade(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = check_hold(tx, args)
   local lock <const> = directory_of_reader(tx, mine)
@@ -212,10 +210,10 @@ function rwlock.upgrade(tx, args)
   end
   local first <const> = tx:first(lock .. "/readers")
   local other <const> = first ~= mine and first or tx:next(mine)
-  local delay <const>, delay_record <const> = find_delay(tx, lock, true)
+  local delay <const>, delay_record <const> = find_delay(tx, lock)
   if not other and not delay then
     if tx:exists(mark) then tx:delete(mark) end
-    return grant(tx, lock .. "/writer", tx:release(mine))
+    return exchange(tx, mine, lock .. "/writer")
   end
   if args.try then return nil end
   if not tx:exists(mark) then tx:create(mark, tx.id, EPHEMERAL) end
@@ -225,18 +223,20 @@ end
 rwlock.about.downgrade = {
   doc = "Downgrades the write lock to a read lock. From then on, use the returned path and token instead of the " ..
         "old ones.",
+  grant = { release = "release" },
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = GRANT,
   errors = { not_held = NOT_HELD, held_again = HELD_AGAIN },
 }
 function rwlock.downgrade(tx, args)
+  tx:overdraft()
   tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = check_hold(tx, args)
   local lock <const> = mine:match("^(.+)/writer$")
   if not lock then
     tx:fail(("%s is not a write lock, so it cannot be downgraded"):format(mine), { code = "not_held" })
   end
-  return grant(tx, lock .. "/readers/" .. tx.id, tx:release(mine))
+  return exchange(tx, mine, lock .. "/readers/" .. tx.id)
 end
 
 rwlock.about.release = {
@@ -289,7 +289,7 @@ function rwlock.state(tx, args)
   local lost <const> = count_lost(tx, args.path .. "/readers")
   return { readers = tx:count(args.path .. "/readers") - lost,
            writer = session ~= 0 and session or nil,
-           resting = (session == 0 or lost > 0 or find_delay(tx, args.path, true) ~= nil) or nil,
+           resting = (session == 0 or lost > 0 or find_delay(tx, args.path) ~= nil) or nil,
            waiting = tx:waiting(args.path) }
 end
 

@@ -102,15 +102,15 @@ local function open(tx, args)
   end
 end
 
-local function grant(tx, path, weight, delay)
-  local holder <const> = path .. "/holders/" .. tx.id
-  tx:grant(holder, tostring(weight), delay)
-  for _, node in ipairs(more_of(path, tx.id, weight)) do tx:grant(node, nil, delay) end
-  return { path = holder, token = tx.zxid }
+local function grant(tx, args, weight)
+  local granted <const> = tx:grant(args.path .. "/holders/" .. tx.id, tostring(weight), args)
+  for _, node in ipairs(more_of(args.path, tx.id, weight)) do tx:grant(node, nil, args) end
+  return granted
 end
 
 semaphore.about.acquire = {
   doc = "Waits until the requested number of permits (`weight`) is available, and acquires them.",
+  grant = { release = "release", own_try = true },
   waits = true,
   args = {
     path = "path",
@@ -146,7 +146,7 @@ function semaphore.acquire(tx, args)
   end
   if not ahead and (deleted or 0) <= limit - weight - sum then
     if mine then tx:leave(path) end
-    return grant(tx, path, weight, args.delay)
+    return grant(tx, args, weight)
   end
   if args.try then return nil end
   if not mine then tx:enter(path) end

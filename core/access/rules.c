@@ -517,10 +517,12 @@ uint64_t rules_recipe(const struct rules *r, struct bytes name)
 
 /* --- calls --- */
 
+/* The server supplies functions named FUNCTION.SUFFIX, which have the rules of FUNCTION. */
 uint64_t rules_function(const struct rules *r, struct bytes recipe, struct bytes function)
 {
     uint64_t words = 0;
 
+    if (r->recipes_count > 0 && function.len > 0) function = bytes_cut(&function, '.');
     for (uint32_t i = 0; i < r->recipes_count; i++) {
         if (recipe_word_names(r->recipes[i], recipe, function))
             words |= UINT64_C(1) << (PERMISSIONS_COUNT + i);

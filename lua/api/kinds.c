@@ -11,6 +11,8 @@
 enum { AT_PATH = 2, AT_RECIPE, AT_TOKEN }; /* on the stack */
 /* Nested paths can add other names to a directory of numbered nodes. */
 enum { NUMBERED_LOOKS_MAX = 16 };
+/* The data of a node that tx:claim() has marked, followed by the kind. It is stored. */
+#define CLAIM_MARK "used by recipe "
 
 /* A configuration comes first, because its value may look like the data of any other kind. */
 enum recipe_kind {
@@ -358,7 +360,9 @@ static void check_zookeeper_lock(lua_State *L, const struct subject *s,
 {
     uint32_t reads = 0;
 
-    if (own != LOCK && own != ELECTION && own != RWLOCK && own != SEMAPHORE) return;
+    if (own != LOCK && own != ELECTION && own != RWLOCK && own != SEMAPHORE &&
+        own != NO_KIND)
+        return;
     if ((own == LOCK && has_child(s, "holder")) ||
         (own == ELECTION && has_child(s, "leader")))
         return;
@@ -386,25 +390,62 @@ static int push_grant_data(lua_State *L, const struct subject *s)
     const struct node *n = &s->node;
 
     if (n->owner == 0 || n->data.ptr == NULL || n->data.len > TX_FREE_BYTES) return 0;
-    if (!lua_isinteger(L, AT_TOKEN) || n->czxid != (uint64_t) lua_tointeger(L, AT_TOKEN))
+    if (lua_type(L, AT_TOKEN) != LUA_TNUMBER ||
+        n->czxid != (uint64_t) lua_tointeger(L, AT_TOKEN))
         return 0;
     if (!permission_holds(s->run->tx->who, PERMISSION_READ, s->path)) return 0;
     text_push(L, n->data);
     return 1;
 }
 
+/* NO_KIND stands for a kind of the user's own. */
+static enum recipe_kind kind_named(lua_State *L)
+{
+    const char *name = luaL_checkstring(L, AT_RECIPE);
+    enum recipe_kind kind = CONFIG;
+
+    while (kind < NO_KIND &&
+           (RECIPES[kind][0] != name[0] || strcmp(RECIPES[kind], name) != 0))
+        kind++;
+    if (kind == NO_KIND &&
+        (name[0] == '\0' || lua_rawlen(L, AT_RECIPE) > SCRIPT_NAME_BYTES_MAX))
+        fault_raise(L, ERR_BAD_PARAMS, "the name of a kind must have 1 to 64 bytes");
+    return kind;
+}
+
+/* Returns true if the caller's kind has claimed the node, and refuses the call if another kind has.
+ * Call before other reads, which may invalidate the node's data. */
+static bool check_claim(lua_State *L, const struct subject *s)
+{
+    const struct bytes data = s->node.data, mark = BYTES_LIT(CLAIM_MARK);
+
+    if (data.len <= mark.len || data.len > mark.len + SCRIPT_NAME_BYTES_MAX ||
+        s->node.owner != 0 || !bytes_begin_with(data, mark))
+        return false;
+    const struct bytes kind = bytes_of(data.ptr + mark.len, data.len - mark.len);
+
+    if (bytes_equal(kind, text_at(L, AT_RECIPE))) return true;
+    text_push(L, kind);
+    if (!is_of_kind(s, CONFIG)) {
+        refuse_as(L, s, lua_pushfstring(L, "is used by the recipe %s", lua_tostring(L, -1)),
+                  "use that recipe for this path, or choose another path");
+    }
+    lua_pop(L, 1);
+    return false;
+}
+
 int tx_object_check_kind(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     const struct bytes path = tx_path_at(L, AT_PATH);
-    const enum recipe_kind own =
-        (enum recipe_kind) luaL_checkoption(L, AT_RECIPE, NULL, RECIPES);
+    const enum recipe_kind own = kind_named(L);
     const bool has_token = !lua_isnoneornil(L, AT_TOKEN);
     struct subject s;
 
     tx_charge_read(L, run, TX_READ_FUEL);
     if (path_is_root(path) || !kinds_are_visible(run, path)) return 0;
     if (!subject_read(&s, run, path)) return has_token ? 0 : push_unused(L, &s);
+    if (check_claim(L, &s) || (own == NO_KIND && has_token && s.node.owner != 0)) return 0;
     const int results = has_token              ? push_grant_data(L, &s)
                         : s.node.children == 0 ? push_unused(L, &s)
                                                : 0;
@@ -426,4 +467,46 @@ int tx_object_check_kind(lua_State *L)
                   "pass the `path` that was returned together with the token");
     }
     return results;
+}
+
+static void write_claim(lua_State *L, struct tx_run *run, bool exists, struct bytes mark)
+{
+    const struct bytes path = text_at(L, AT_PATH);
+
+    tx_charge_writes(L, run, 1);
+    tx_charge_ancestors(L, path);
+    tx_raise_if(L,
+                exists
+                    ? tx_set_as(run->tx, path, mark, -1, TX_TRANSIENT)
+                    : tx_create(run->tx, path, mark, TX_PARENTS | TX_TRANSIENT, &run->name),
+                AT_PATH);
+}
+
+int tx_object_claim(lua_State *L)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes path = tx_path_at(L, AT_PATH);
+    struct subject s = { .run = run, .path = path };
+
+    lua_settop(L, AT_RECIPE);
+    if (lua_isnil(L, AT_RECIPE)) {
+        text_push(L, run->call->recipe);
+        lua_replace(L, AT_RECIPE);
+    }
+    if (path_is_root(path))
+        fault_raise(L, ERR_BAD_PATH, "/: the root node cannot be claimed");
+    (void) tx_object_check_kind(L);
+    lua_settop(L, AT_RECIPE);
+    const bool exists = tx_read(run->tx, path, &s.node);
+
+    if (kind_named(L) != NO_KIND || (exists && check_claim(L, &s))) return 0;
+    if (exists && (s.node.data.len > 0 || s.node.owner != 0))
+        refuse_as(L, &s, "holds other data", "choose another path");
+    buf_clear(&run->queue);
+    buf_put_bytes_raw(&run->queue, BYTES_LIT(CLAIM_MARK));
+    buf_put_bytes_raw(&run->queue, text_at(L, AT_RECIPE));
+    lua_settop(L, AT_PATH);
+    (void) tx_object_reserve(L);
+    write_claim(L, run, exists, buf_bytes(&run->queue));
+    return 0;
 }

@@ -1,9 +1,9 @@
-/* kinds.h -- recognizes which built-in recipe uses a path.
+/* kinds.h -- recognizes which recipe uses a path.
  *
  * Released clients and stored data fix the layout of each recipe, so there is no common marker.
  * A recipe is recognized by the state that it keeps: the data of its node, a grant, an item or a
  * waiting call. A path without such state belongs to nobody. A counter is an ordinary node with a
- * number, and cannot be told from a user's data.
+ * number, and cannot be told from a user's data. Any other recipe marks its path with tx:claim().
  *
  * These checks need no permission, because a user may have none above its own path. They overwrite
  * run->name and run->other. */

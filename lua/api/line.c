@@ -1,4 +1,4 @@
-/* The queue in which calls wait: tx:place(), tx:enter() and tx:leave() of tx.h.
+/* The queue in which calls wait: tx:take_turn(), tx:place(), tx:enter() and tx:leave() of tx.h.
  *
  *     <path>/queue/0000000042  ephemeral; a waiting call's place, the lowest is next
  *     <path>/calls/<tx.id>     ephemeral; the path of that call's place, so that a call
@@ -14,9 +14,12 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
+#include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/text.h"
+#include "lua/sandbox/value.h"
+#include "lua/sandbox/wait.h"
 #include "lua/api/tx_inside.h"
 
 enum { AT_PATH = 2, AT_DATA }; /* on the stack of each function here */
@@ -58,6 +61,72 @@ static bool is_hidden(const struct tx_run *run)
              n.owner == run->tx->session);
 }
 
+static bool has_number(struct bytes name)
+{
+    size_t digits = 0;
+
+    while (digits < name.len && name.ptr[digits] >= '0' && name.ptr[digits] <= '9') digits++;
+    return digits >= PLACE_DIGITS;
+}
+
+static uint64_t children_of(struct tx_run *run, struct bytes directory)
+{
+    struct node n;
+
+    return node_find(&run->tx->over.view, directory, &n) ? n.children : 0;
+}
+
+/* Moves run->name to the session's next node below `directory`. */
+static bool step_to_owned(lua_State *L, struct tx_run *run, struct bytes directory)
+{
+    tx_charge_read(L, run, TX_SEEK_FUEL);
+    buf_clear(&run->other);
+    buf_put_bytes_raw(&run->other, buf_bytes(&run->name));
+    return tx_owned_next(run->tx, run->tx->session, directory, buf_bytes(&run->other), &run->name);
+}
+
+/* Pushes the set of places that the session's notes name. */
+static void push_noted(lua_State *L, struct tx_run *run, struct bytes calls)
+{
+    struct node n;
+
+    lua_newtable(L);
+    for (buf_clear(&run->name); step_to_owned(L, run, calls);) {
+        if (!tx_read(run->tx, buf_bytes(&run->name), &n) || n.data.len > PATH_BYTES_MAX) continue;
+        text_push(L, n.data);
+        lua_pushboolean(L, true);
+        sandbox_set_entry(L, -3);
+    }
+}
+
+/* If somebody has deleted a note, its place would block the queue while the session lives. A call
+ * that has waited and finds no note therefore deletes such places of its session. */
+static void drop_unnoted(lua_State *L, struct tx_run *run, struct bytes path)
+{
+    const struct bytes calls = bytes_of(run->note.ptr, path.len + strlen("/calls"));
+
+    put_below(&run->queue, path, "/queue");
+    const struct bytes queue = buf_bytes(&run->queue);
+
+    if (!permission_holds(run->tx->who, PERMISSION_READ, queue) ||
+        children_of(run, queue) <= children_of(run, calls)) {
+        return;
+    }
+    push_noted(L, run, calls);
+    for (buf_clear(&run->name); step_to_owned(L, run, queue); lua_pop(L, 1)) {
+        const struct bytes place = buf_bytes(&run->name);
+
+        text_push(L, place);
+        if (lua_rawget(L, -2) != LUA_TNIL || !bytes_equal(path_parent(place), queue) ||
+            !has_number(path_name(place))) {
+            continue;
+        }
+        tx_charge_writes(L, run, 1);
+        raise_if(L, tx_delete(run->tx, place, -1), place);
+    }
+    lua_pop(L, 1);
+}
+
 /* The path of this call's place, null if it has none; borrowed until the tree changes. That
  * of its note is in run->note. */
 static struct bytes find_place(lua_State *L, struct tx_run *run)
@@ -65,7 +134,6 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
     struct bytes path = tx_path_at(L, AT_PATH);
     struct node n;
 
-    lua_settop(L, AT_DATA);
     if (path_is_root(path)) {
         fault_raise(L, ERR_BAD_PATH, "/: this recipe cannot use the root node; pass a "
                                      "path below it, such as /jobs");
@@ -75,6 +143,7 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
     tx_charge_read(L, run, TX_READ_FUEL);
     if (!some_wait(run, path) || is_hidden(run) ||
         !tx_read(run->tx, buf_bytes(&run->note), &n) || n.data.ptr == NULL || n.owner == 0) {
+        if (run->call->began != 0 || run->call->cancel) drop_unnoted(L, run, path);
         return (struct bytes){ 0 };
     }
     if (path_check(n.data) != 0 || path_is_root(n.data)) {
@@ -84,14 +153,6 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
 }
 
 /* --- neighbours --- */
-
-static bool has_number(struct bytes name)
-{
-    size_t digits = 0;
-
-    while (digits < name.len && name.ptr[digits] >= '0' && name.ptr[digits] <= '9') digits++;
-    return digits >= PLACE_DIGITS;
-}
 
 /* Whether the child of `queue` with this name is a place. Its path is left in run->other. */
 static bool is_place(lua_State *L, struct tx_run *run, struct bytes queue, struct bytes name)
@@ -222,9 +283,9 @@ static void push_before(lua_State *L, struct tx_run *run, struct bytes place)
     push_previous(L, run, queue, path_name(place));
 }
 
-int tx_object_place(lua_State *L)
+/* Pushes the call's place and the one before it. */
+static void push_places(lua_State *L, struct tx_run *run)
 {
-    struct tx_run *run = tx_run_of(L);
     struct bytes place = find_place(L, run);
 
     if (place.ptr == NULL) {
@@ -234,6 +295,11 @@ int tx_object_place(lua_State *L)
         text_push(L, place);
         push_before(L, run, place);
     }
+}
+
+int tx_object_place(lua_State *L)
+{
+    push_places(L, tx_run_of(L));
     return 2;
 }
 
@@ -257,6 +323,7 @@ int tx_object_waiters(lua_State *L)
     const bool any = count_below(L, run, "/queue") > 0;
 
     lua_newtable(L);
+    luaL_setmetatable(L, VALUE_DECODED);
     buf_clear(&run->name);
     buf_put_bytes_raw(&run->name, after);
     for (lua_Integer i = 1; any && i <= limit; i++) {
@@ -329,43 +396,168 @@ static int create_both(struct tx_run *run, struct bytes queue, struct bytes data
     return err;
 }
 
+/* Returns the new place. */
+static struct bytes enter(lua_State *L, struct tx_run *run, struct bytes data)
+{
+    const struct bytes path = text_strictly_at(L, AT_PATH);
+    struct bytes refused;
+
+    tx_charge_writes(L, run, 2);
+    tx_charge_ancestors(L, path);
+    put_below(&run->note, path, "/calls/");
+    tx_put_id(L, run, &run->note);
+    put_below(&run->queue, path, "/queue/");
+    const int err = create_both(run, buf_bytes(&run->queue), data, &refused);
+
+    raise_if(L, err, refused);
+    return buf_bytes(&run->name);
+}
+
 int tx_object_enter(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
-    struct bytes place = find_place(L, run), refused;
-    int err;
+    const struct bytes place = find_place(L, run);
 
-    if (place.ptr == NULL) {
-        tx_charge_writes(L, run, 2);
-        tx_charge_ancestors(L, text_strictly_at(L, AT_PATH));
-        put_below(&run->queue, text_strictly_at(L, AT_PATH), "/queue/");
-        err = create_both(run, buf_bytes(&run->queue), tx_data_at(L, AT_DATA), &refused);
-        raise_if(L, err, refused);
-        place = buf_bytes(&run->name);
-    }
-    text_push(L, place);
+    text_push(L, place.ptr != NULL ? place : enter(L, run, tx_data_at(L, AT_DATA)));
     return 1;
 }
 
-/* Somebody may have taken the place away by hand; its note goes all the same. A cancel runs
- * without permission checks, so a note that was overwritten must not delete what it names. */
-int tx_object_leave(lua_State *L)
+/* Somebody may have taken the place away by hand; its note, which is in run->note, goes all the same.
+ * A cancel runs without permission checks, so a note that was overwritten must not delete what it names. */
+static void leave(lua_State *L, struct tx_run *run, struct bytes place)
 {
-    struct tx_run *run = tx_run_of(L);
-    struct bytes place = find_place(L, run);
     struct node n;
-    int err;
 
-    if (place.ptr == NULL) return 0;
     tx_charge_writes(L, run, 2);
     put_below(&run->queue, text_strictly_at(L, AT_PATH), "/queue");
     if (bytes_equal(path_parent(place), buf_bytes(&run->queue)) && has_number(path_name(place)) &&
         tx_read(run->tx, place, &n) && n.owner == run->tx->session) {
         raise_if(L, tx_delete(run->tx, place, -1), place);
     }
-    err = tx_delete(run->tx, buf_bytes(&run->note), -1);
+    const int err = tx_delete(run->tx, buf_bytes(&run->note), -1);
+
     raise_if(L, err, buf_bytes(&run->note));
     /* Its turn has come. A standby must not fail just when it has to take over. */
-    if (run->is_built_in) run->tx->overdraft = OVERDRAFT_ALL;
+    run->tx->overdraft = OVERDRAFT_ALL;
+}
+
+int tx_object_leave(lua_State *L)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes place = find_place(L, run);
+
+    if (place.ptr != NULL) leave(L, run, place);
     return 0;
+}
+
+/* --- taking a turn --- */
+
+enum { AT_FIRST_NODE = 3 };
+
+/* A holder's node, or with a final slash a directory of them. */
+static struct bytes node_at(lua_State *L, int index, bool *is_directory)
+{
+    struct bytes path = text_strictly_at(L, index);
+
+    *is_directory = path.len > 1 && path.ptr[path.len - 1] == '/';
+    path.len -= *is_directory;
+    tx_charge_path(L, path.len);
+    raise_if(L, path_check(path), path);
+    return path;
+}
+
+/* Behind another call, it waits for the free nodes too, because that call may take them. A release
+ * thus wakes only the next call. */
+static void wait_for_holders(lua_State *L, struct tx_run *run, int last, bool is_first)
+{
+    struct node n;
+    bool is_directory;
+
+    for (int i = AT_FIRST_NODE; i <= last; i++) {
+        const struct bytes path = node_at(L, i, &is_directory);
+
+        if (is_first) tx_charge_read(L, run, is_directory ? TX_SEEK_FUEL : TX_READ_FUEL);
+        if (is_first && !tx_read(run->tx, path, &n)) continue;
+        if (!is_directory) {
+            buf_put_bytes(&run->out->paths, path);
+        } else if (is_first && n.children > 0) {
+            /* A child that a rule hides is a holder too. */
+            if (!tx_child_next(run->tx, path, (struct bytes){ 0 }, KV_FORWARD, &run->name))
+                raise_if(L, ERR_NOT_PERMITTED, path);
+            path_join(&run->other, path, buf_bytes(&run->name));
+            buf_put_bytes(&run->out->paths, buf_bytes(&run->other));
+        }
+    }
+}
+
+/* An administrator can end a delay by deleting its record. */
+static void wait_for_delay(lua_State *L, struct tx_run *run, int last)
+{
+    char record[LOCK_DELAY_PATH_BYTES];
+    uint64_t left_ms = 0, weight;
+    bool is_directory;
+
+    for (int i = AT_FIRST_NODE; i <= last && left_ms == 0; i++) {
+        const struct bytes path = node_at(L, i, &is_directory);
+
+        tx_charge_read(L, run, TX_READ_FUEL);
+        left_ms = is_directory ? lock_delay_directory_left_ms(run->tx, path, record, &weight)
+                               : lock_delay_left_ms(run->tx, path, record);
+    }
+    if (left_ms == 0) return;
+    buf_put_bytes(&run->out->paths, bytes_str(record));
+    run->out->until_gone = false;
+    run->out->within_ms = left_ms < TX_WITHIN_MS_MIN ? TX_WITHIN_MS_MIN : left_ms;
+}
+
+/* Fills run->out, and returns false if there is nothing to wait for. */
+static bool prepare_wait(lua_State *L, struct tx_run *run, int last, int ahead)
+{
+    struct script_result *out = run->out;
+
+    buf_clear(&out->paths);
+    out->until_gone = true;
+    out->within_ms = 0;
+    if (!lua_isnil(L, ahead)) buf_put_bytes(&out->paths, text_at(L, ahead));
+    wait_for_holders(L, run, last, lua_isnil(L, ahead));
+    if (out->paths.len == 0) wait_for_delay(L, run, last);
+    return out->paths.len > 0;
+}
+
+/* Pushes the options `data` and `try`, and returns the index of the last node. */
+static int push_turn_options(lua_State *L)
+{
+    const int top = lua_gettop(L);
+    const bool has_options = lua_istable(L, top);
+
+    if (top - has_options < AT_FIRST_NODE || top - AT_FIRST_NODE >= TX_WAIT_PATHS_MAX) {
+        fault_raise(L, ERR_BAD_PARAMS, "tx:take_turn: pass the queue's path and 1 to %d nodes",
+                    TX_WAIT_PATHS_MAX - 1);
+    }
+    if (!has_options) {
+        lua_settop(L, top + 2);
+        return top;
+    }
+    lua_getfield(L, top, "data");
+    lua_getfield(L, top, "try");
+    lua_remove(L, top);
+    return top - 1;
+}
+
+int tx_object_take_turn(lua_State *L)
+{
+    struct tx_run *run = tx_run_of(L);
+    const int last = push_turn_options(L);
+    const int data = last + 1, try = last + 2, mine = last + 3, ahead = last + 4;
+
+    push_places(L, run);
+    const bool must_wait = prepare_wait(L, run, last, ahead);
+
+    lua_pushboolean(L, !must_wait);
+    if (!must_wait && !lua_isnil(L, mine)) leave(L, run, text_at(L, mine));
+    if (!must_wait || (lua_isboolean(L, try) && lua_toboolean(L, try))) return 1;
+    if (lua_isnil(L, mine) && !run->tries) (void) enter(L, run, tx_data_at(L, data));
+    run->waits = true;
+    tx_object_push_wait(L);
+    return 2;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/base/utf8.h"
+#include "lua/api/tx_grant.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/keys.h"
 #include "lua/sandbox/sandbox.h"
@@ -156,9 +157,10 @@ static bool read_bound(lua_State *L, const struct about_place *at, const char *k
                        int64_t *bound)
 {
     const bool given = lua_getfield(L, -1, key) != LUA_TNIL;
+    int is_whole = 0;
 
-    if (given && !lua_isinteger(L, -1)) reject(L, at, "%s must be an integer", key);
-    *bound = lua_tointeger(L, -1);
+    *bound = lua_type(L, -1) == LUA_TNUMBER ? lua_tointegerx(L, -1, &is_whole) : 0;
+    if (given && !is_whole) reject(L, at, "%s must be an integer", key);
     lua_pop(L, 1);
     return given;
 }
@@ -388,13 +390,94 @@ static void read_args(lua_State *L, struct schema *s, const struct about_place *
     *schema_type_at(s, index) = t;
 }
 
-static void read_function(lua_State *L, struct schema *s, const struct about_place *at)
+static bool can_be_called(struct bytes name)
+{
+    static const char allowed[] =
+        "0123456789-_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    const char *text = (const char *) name.ptr;
+
+    return text[0] >= 'A' && text[0] != '_' && strspn(text, allowed) == name.len &&
+           strcmp(text, "cancel") != 0;
+}
+
+/* `name` is a Lua string. */
+static bool is_public_function(lua_State *L, int module, struct bytes name)
+{
+    const bool found = lua_getfield(L, module, (const char *) name.ptr) == LUA_TFUNCTION;
+
+    lua_pop(L, 1);
+    return found && can_be_called(name);
+}
+
+static bool has_field(const struct schema *s, uint32_t record, const char *name)
+{
+    const struct schema_range fields = schema_type_at(s, record)->parts;
+
+    for (uint32_t i = fields.first; i < fields.first + fields.count; i++) {
+        if (strcmp(schema_name(s, schema_type_at(s, i)->name), name) == 0) return true;
+    }
+    return false;
+}
+
+/* A flag, or the names of the arguments that identify the resource. */
+static void check_exclusive(lua_State *L, const struct about_place *at)
+{
+    const int type = lua_getfield(L, -1, "exclusive");
+    bool is_valid = type == LUA_TNIL || type == LUA_TBOOLEAN;
+
+    if (type == LUA_TTABLE) {
+        is_valid = lua_rawlen(L, -1) > 0;
+        for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1))
+            is_valid = is_valid && lua_isinteger(L, -2) && lua_type(L, -1) == LUA_TSTRING;
+    }
+    if (!is_valid)
+        reject(L, at, "exclusive must be true, false or a list of argument names", NULL);
+    lua_pop(L, 1);
+}
+
+static void read_release(lua_State *L, struct schema *s, const struct schema_module *m,
+                         const struct about_place *at, struct schema_grant *grant)
+{
+    const int type = lua_getfield(L, -1, "release");
+
+    grant->has_release = type != LUA_TNIL;
+    if (grant->has_release &&
+        (type != LUA_TSTRING || lua_rawlen(L, -1) > SCHEMA_NAME_BYTES_MAX ||
+         !is_public_function(L, m->index, text_at(L, -1)))) {
+        reject(L, at, "release must be the name of a public function of this recipe", NULL);
+    }
+    grant->release = (uint32_t) s->names.len;
+    if (grant->has_release) buf_printf(&s->names, "%s.%s", m->recipe, lua_tostring(L, -1));
+    else buf_printf(&s->names, "%s.%s" GRANT_RELEASE_SUFFIX, m->recipe, at->outer->key);
+    buf_put_u8(&s->names, 0);
+    lua_pop(L, 1);
+}
+
+static void read_grant(lua_State *L, struct schema *s, const struct schema_module *m,
+                       const struct about_place *at, struct schema_function *f)
+{
+    if (!lua_istable(L, -1))
+        reject(L, at, "expected a table, such as { exclusive = true }", NULL);
+    if (strlen(at->outer->key) + strlen(GRANT_REMAINING_SUFFIX) > SCHEMA_NAME_BYTES_MAX)
+        reject(L, at, "the function's name must not be longer than 53 bytes", NULL);
+    allow_keys(L, at, "release, exclusive, own_try", false);
+    check_exclusive(L, at);
+    read_release(L, s, m, at, &f->grant);
+    f->grant.is_declared = true;
+    f->grant.lists_try = f->has_args && has_field(s, f->args, "try");
+    f->grant.own_try = read_flag(L, at, "own_try", false);
+    if (f->grant.own_try && !f->grant.lists_try)
+        reject(L, at, "with own_try, `args` must list the argument `try`", NULL);
+}
+
+static void read_function(lua_State *L, struct schema *s, const struct schema_module *m,
+                          const struct about_place *at)
 {
     struct schema_function f = { .name = add_name(L, s, at, bytes_str(at->key)) };
 
     if (!lua_istable(L, -1))
         reject(L, at, "expected a table, not a %s", luaL_typename(L, -1));
-    allow_keys(L, at, "doc, role, waits, args, result, errors", false);
+    allow_keys(L, at, "doc, role, waits, args, result, errors, grant", false);
     check_text_member(L, at, "doc");
     check_text_member(L, at, "role");
     f.waits = read_flag(L, at, "waits", false);
@@ -408,48 +491,110 @@ static void read_function(lua_State *L, struct schema *s, const struct about_pla
     if (lua_getfield(L, -3, "errors") != LUA_TNIL) {
         f.errors = read_errors(L, s, &(struct about_place){ at, "errors" });
     }
-    lua_pop(L, 3);
+    if (lua_getfield(L, -4, "grant") != LUA_TNIL)
+        read_grant(L, s, m, &(struct about_place){ at, "grant" }, &f);
+    lua_pop(L, 4);
     buf_put(&s->functions, &f, sizeof f);
 }
 
-static bool can_be_called(const struct key *name)
+/* The entry is on top of the stack. */
+static void read_entry(lua_State *L, struct schema *s, const struct schema_module *m,
+                       struct bytes name)
 {
-    static const char allowed[] =
-        "0123456789-_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    const struct about_place at = { NULL, (const char *) name.ptr };
 
-    return name->str[0] >= 'A' && strspn(name->str, allowed) == name->len &&
-           strcmp(name->str, "cancel") != 0;
-}
-
-/* `about` is below the top of the stack. */
-static void read_entry(lua_State *L, struct schema *s, int module, const struct key *name)
-{
-    const struct about_place at = { NULL, name->str };
-
-    if (name->str[0] == '_') return; /* settings, and the author's own notes */
-    if (lua_getfield(L, module, name->str) != LUA_TFUNCTION || !can_be_called(name)) {
+    if (!is_public_function(L, m->index, name)) {
         reject(L, &at,
                "the recipe has no public function with this name. Correct the name, or "
                "start it with _ if this entry is only a note or a setting",
                NULL);
     }
-    lua_getfield(L, -3, name->str);
-    read_function(L, s, &at);
-    lua_pop(L, 2);
+    read_function(L, s, m, &at);
 }
 
-/* Pushes `about`. */
-static bool push_declarations(lua_State *L, int module)
-{
-    if (lua_getfield(L, module, "about") != LUA_TTABLE) return false;
-    lua_getfield(L, -1, SCHEMA_MARKER);
-    const bool declares = lua_isinteger(L, -1);
+struct unmarked_entry {
+    struct schema *schema;
+    struct schema_module module;
+    struct bytes name;
+};
 
-    if (declares && lua_tointeger(L, -1) != SCHEMA_FORMAT) {
+/* Arguments: the unmarked_entry, the module and the entry. */
+static int read_protected(lua_State *L)
+{
+    struct unmarked_entry *e = lua_touserdata(L, 1);
+
+    luaL_checkstack(L, 16, NULL);
+    e->module.index = 2;
+    read_entry(L, e->schema, &e->module, e->name);
+    return 0;
+}
+
+static bool is_meant_as_declaration(lua_State *L)
+{
+    const bool has_args = lua_getfield(L, -1, "args") == LUA_TTABLE;
+    const bool has_grant = lua_getfield(L, -2, "grant") != LUA_TNIL;
+
+    lua_pop(L, 2);
+    return has_args || has_grant;
+}
+
+static void read_unmarked_entry(lua_State *L, struct schema *s,
+                                const struct schema_module *m, struct bytes name)
+{
+    struct unmarked_entry e = { s, *m, name };
+
+    if (!lua_istable(L, -1)) return;
+    if (m->is_new && is_meant_as_declaration(L)) {
+        read_entry(L, s, m, name);
+        return;
+    }
+    if (!is_public_function(L, m->index, name)) return;
+    lua_pushcfunction(L, read_protected);
+    lua_pushlightuserdata(L, &e);
+    lua_pushvalue(L, m->index);
+    lua_pushvalue(L, -4);
+    const int status = lua_pcall(L, 3, 0, 0);
+
+    sandbox_after_pcall(L, status);
+    if (status != LUA_OK) lua_pop(L, 1);
+}
+
+/* `about` is on top of the stack. */
+static bool has_marker(lua_State *L)
+{
+    lua_getfield(L, -1, SCHEMA_MARKER);
+    const bool is_marked = lua_isinteger(L, -1);
+
+    if (is_marked && lua_tointeger(L, -1) != SCHEMA_FORMAT) {
         reject(L, NULL, "unsupported declaration format: set " SCHEMA_MARKER " = 1", NULL);
     }
     lua_pop(L, 1);
-    return declares;
+    return is_marked;
+}
+
+/* Keys that start with _ are settings, and the author's own notes. */
+static void read_marked(lua_State *L, struct schema *s, const struct schema_module *m)
+{
+    const int about = lua_gettop(L);
+    struct keys k;
+
+    check_text_member(L, NULL, "_doc");
+    gather_names(L, NULL, &k);
+    for (size_t i = 0; i < k.count; i++) {
+        if (k.at[i].str[0] == '_') continue;
+        lua_getfield(L, about, k.at[i].str);
+        read_entry(L, s, m, bytes_of(k.at[i].str, k.at[i].len));
+        lua_pop(L, 1);
+    }
+}
+
+/* A free-form table may have keys of any type. */
+static void read_unmarked(lua_State *L, struct schema *s, const struct schema_module *m)
+{
+    for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1)) {
+        if (lua_type(L, -2) == LUA_TSTRING && lua_tostring(L, -2)[0] != '_')
+            read_unmarked_entry(L, s, m, text_at(L, -2));
+    }
 }
 
 static uint32_t functions_count(const struct schema *s)
@@ -457,23 +602,21 @@ static uint32_t functions_count(const struct schema *s)
     return (uint32_t) (s->functions.len / sizeof(struct schema_function));
 }
 
-bool schema_add(lua_State *L, struct schema *s, int module, struct schema_range *added)
+enum schema_found schema_add(lua_State *L, struct schema *s, struct schema_module module,
+                             struct schema_range *added)
 {
     const int top = lua_gettop(L);
-    struct keys k;
+    bool is_marked = false;
 
-    luaL_checkstack(L, 16, NULL);
+    luaL_checkstack(L, 24, NULL);
     *added = (struct schema_range){ .first = functions_count(s) };
-    const bool declares = push_declarations(L, module);
-
-    if (declares) {
-        check_text_member(L, NULL, "_doc");
-        gather_names(L, NULL, &k);
-        for (size_t i = 0; i < k.count; i++) read_entry(L, s, module, &k.at[i]);
-        added->count = functions_count(s) - added->first;
+    if (lua_getfield(L, module.index, "about") == LUA_TTABLE) {
+        is_marked = has_marker(L);
+        (is_marked ? read_marked : read_unmarked)(L, s, &module);
     }
+    added->count = functions_count(s) - added->first;
     lua_settop(L, top);
-    return declares;
+    return is_marked ? SCHEMA_MARKED : added->count > 0 ? SCHEMA_SOME : SCHEMA_NONE;
 }
 
 const struct schema_function *schema_find(const struct schema *s, struct schema_range among,

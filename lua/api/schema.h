@@ -14,7 +14,7 @@
 #include "core/base/bytes.h"
 
 #define SCHEMA_MARKER                                                                      \
-    "_declarations" /* the key that distinguishes them from a free-form table */
+    "_declarations" /* the key which says that all entries are declarations */
 
 enum {
     SCHEMA_FORMAT = 1,
@@ -56,8 +56,17 @@ struct schema_type {
     struct schema_range parts;
 };
 
+struct schema_grant {
+    bool is_declared;
+    bool has_release; /* a function of the recipe; otherwise the server supplies one */
+    bool lists_try;   /* among its arguments */
+    bool own_try;     /* the function may wait despite `try` */
+    uint32_t release; /* the offset in `names` of the whole name that a client calls */
+};
+
 struct schema_function {
     uint32_t name;
+    struct schema_grant grant;
     bool waits, has_args;
     uint32_t args, result;      /* indexes in `types` */
     struct schema_range errors; /* open records, named by their codes */
@@ -73,10 +82,22 @@ struct schema {
 void schema_clear(struct schema *s);
 void schema_fini(struct schema *s);
 
-/* Adds the declarations of the module at the absolute index `module`, and sets *added to their
- * range in `functions`. Returns false if the module has none. Raises ERR_SCRIPT_FAILED if a
- * declaration is invalid. */
-bool schema_add(lua_State *L, struct schema *s, int module, struct schema_range *added);
+struct schema_module {
+    int index; /* absolute, on the stack */
+    const char *recipe;
+    bool is_new; /* it is about to be stored */
+};
+
+enum schema_found { SCHEMA_NONE, SCHEMA_SOME, SCHEMA_MARKED };
+
+/* Adds the declarations of the module, and sets *added to their range in `functions`. Raises
+ * ERR_SCRIPT_FAILED if a declaration is invalid.
+ *
+ * Without SCHEMA_MARKER, `about` may also hold free-form entries, and every stored recipe must load.
+ * Each valid entry is then a declaration. An invalid one is an error only in a new source, and only
+ * if it has a table `args` or the key `grant`. */
+enum schema_found schema_add(lua_State *L, struct schema *s, struct schema_module module,
+                             struct schema_range *added);
 
 /* Returns NULL if the function is not declared. */
 const struct schema_function *schema_find(const struct schema *s, struct schema_range among,

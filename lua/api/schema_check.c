@@ -495,11 +495,28 @@ void schema_check_args(lua_State *L, const struct schema *s,
     lua_pop(L, 1);
 }
 
+/* A grant's own fields need no listing. */
+static void drop_unlisted_grant_fields(lua_State *L, const struct schema *s,
+                                       const struct schema_type *result)
+{
+    static const char *const names[] = { "path", "paths", "token", "remaining", "release" };
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (find_part(L, s, result->parts, bytes_str(names[i])) != NULL) continue;
+        lua_pushnil(L);
+        lua_setfield(L, -2, names[i]);
+    }
+}
+
 void schema_check_result(lua_State *L, const struct schema *s,
                          const struct schema_function *f)
 {
     const struct schema_checker c = { .L = L, .schema = s };
 
+    if (f->grant.is_declared) {
+        if (!lua_istable(L, -1)) return;
+        drop_unlisted_grant_fields(L, s, schema_type_at(s, f->result));
+    }
     (void) check_value(&c, schema_type_at(s, f->result),
                        &(struct value_place){ NULL, "result", 0 });
 }

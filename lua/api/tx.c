@@ -568,6 +568,9 @@ static const luaL_Reg METHODS[] = {
     { "check_kind", tx_object_check_kind },
     { "lease", tx_object_lease },         { "require_level", tx_object_require_level },
     { "grant", tx_object_grant },         { "release", tx_object_release },
+    { "revoke", tx_object_revoke },       { "remaining", tx_object_remaining },
+    { "take_turn", tx_object_take_turn }, { "claim", tx_object_claim },
+    { "overdraft", tx_object_overdraft },
     { "delay", tx_object_delay },         { NULL, NULL },
 };
 

@@ -35,10 +35,11 @@
  *                          `linger` was deleted there by another session, and the path of the node
  *                          that records this delay; or nil. For a directory of lock_delay.h, also
  *                          the weight of the grants that were deleted in it
- *     tx:check_kind(path, recipe [, token])  fails with wrong_kind if another built-in recipe uses
+ *     tx:check_kind(path, recipe [, token])  fails with wrong_kind if another kind of recipe uses
  *                          `path`. With a token, an ephemeral node must be a grant of `recipe`.
  *                          If the caller may read `path`, returns true if it has no children, or
  *                          with a token the data of that grant, up to TX_FREE_BYTES; else nil
+ *     tx:claim(path [, kind])  the same check, and marks `path` as this kind's while it is in use
  *     tx:reserve(path, name, ...)  fails with wrong_kind if `path` runs through the state of a
  *                          built-in recipe, or if one of these children is used for something
  *                          else. "name" must be a grant or missing, "name/" empty or missing
@@ -47,6 +48,8 @@
  *                          the place just before it (without one: the last), or nil
  *     tx:enter(path [, data])  takes a place, with this data, unless it has one; the place
  *     tx:leave(path)       gives the place up, if it has one. The queue's tree: line.c
+ *     tx:take_turn(path, node, ... [, {data, try}])  true if no call is ahead and these holders'
+ *                          nodes are free; else enters, and returns false and what to wait for
  *     tx:waiting(path)     the number of places
  *     tx:waiters(path [, after [, limit]])  the names of the places, the next one first
  *
@@ -61,8 +64,12 @@
  *                          node stays so; shared: the node may be another user's ephemeral one
  *     tx:touch(path)       its ttl begins anew; nothing else changes
  *     tx:delete(path [, {version, no_delay}])
- *     tx:grant(path, data [, delay])  creates a holder's node with a lock delay; returns `path`
- *     tx:release(path)     deletes that node; returns its delay, or nil for the default
+ *     tx:grant(path [, data [, {delay, max_hold}]])  creates a holder's node, and returns the grant
+ *     tx:release(grant)    deletes its nodes if they are held, and returns whether they were, and
+ *                          the delay unless it is the default. A path stands for whoever holds it
+ *     tx:revoke(grant)     the same for a grant that the recipe manages; always starts the delay
+ *     tx:remaining(path)   how long the holder may rely on its time limit, or nil
+ *     tx:overdraft(["data"])  the rest of the run may exceed a quota: core/tree/overdraft.h
  *     tx:delete_tree(path) it and all below, ephemeral nodes too; returns how many
  *     tx:validate(path, data)  the call is refused if a write of this data there would be, by
  *                          the functions that are bound to the path; nothing is written
@@ -126,6 +133,7 @@ struct tx_run {
     const struct script_call *call;
     struct script_result *out; /* says what to wait for */
     bool waits;                /* tx:wait() was called: its value must be returned */
+    bool tries;                /* the host turns a wait into the result nil */
     bool uses_steps;           /* it read event.at or called tx:fuel() */
     bool far_known;
     uint64_t far; /* reads that memory did not answer, when that was last paid for */

@@ -1,36 +1,79 @@
-/* tx_grant.c -- tx:grant() creates a holder's node with its lock delay, and tx:release() deletes it.
+/* tx_grant.c -- the life of a holder's node: tx:grant(), tx:release(), tx:revoke(), tx:remaining(),
+ * and the two functions that the server supplies for a declared grant.
  *
  * A release by another session starts the delay only if the holder chose one. The node has no
- * field for that choice, so only the default delay is stored as exactly DEFAULT_DELAY_MS. */
+ * field for that choice, so only the default delay is stored as exactly DEFAULT_DELAY_MS.
+ *
+ * Invariant: a grant with a time limit expires only after every `remaining` that was returned for
+ * it has passed, counted from the sending of that call. */
+#include "lua/api/tx_grant.h"
+
 #include <lauxlib.h>
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/tree/creators.h"
 #include "core/tree/node_lease.h"
+#include "core/tree/tx_revoke.h"
 #include "lua/api/tx_inside.h"
 #include "lua/sandbox/fault.h"
+#include "lua/sandbox/text.h"
+#include "lua/sandbox/value.h"
 
-enum { AT_PATH = 2, AT_DATA, AT_DELAY }; /* on the stack */
-enum { DEFAULT_DELAY_MS = 5000 };
+enum { AT_PATH = 2, AT_DATA, AT_OPTIONS, AT_GRANT = AT_PATH }; /* on the stack */
+enum { DEFAULT_DELAY_MS = 5000, HOLD_MS_MIN = 100 };
+#define HOLD_MS_MAX INT64_C(2592000000) /* 30 days */
+/* The holder's timer may fire this late, and its clock may be slow by one part in DRIFT. */
+enum { GRACE_MS = 250, DRIFT = 500 };
 
-static uint64_t linger_at(lua_State *L, int index)
+/* --- granting --- */
+
+/* Returns -1 if the option is absent. Other keys are ignored, so a recipe can pass its arguments. */
+static lua_Integer option_ms(lua_State *L, const char *name, lua_Integer min,
+                             lua_Integer max)
 {
-    if (lua_isnoneornil(L, index)) return DEFAULT_DELAY_MS;
-    const lua_Integer ms = lua_isinteger(L, index) ? lua_tointeger(L, index) : -1;
+    const int type = lua_getfield(L, AT_OPTIONS, name);
+    int is_whole = 0;
+    const lua_Integer ms = type == LUA_TNUMBER ? lua_tointegerx(L, -1, &is_whole) : -1;
 
-    if (ms < 0 || ms > (lua_Integer) LINGER_MS_MAX) {
-        fault_raise(L, ERR_BAD_OPTION, "tx:grant: the delay must be 0 to %d milliseconds",
-                    (int) LINGER_MS_MAX);
+    if (type != LUA_TNIL && !value_is_null(L, -1) && (!is_whole || ms < min || ms > max)) {
+        fault_raise(L, ERR_BAD_OPTION, "tx:grant: `%s` must be %I to %I milliseconds", name,
+                    min, max);
     }
-    return ms == DEFAULT_DELAY_MS ? DEFAULT_DELAY_MS + 1 : (uint64_t) ms;
+    lua_pop(L, 1);
+    return ms;
+}
+
+static struct tx_creation holder_creation(lua_State *L)
+{
+    struct tx_creation how = { .flags = TX_EPHEMERAL | TX_PARENTS | TX_TRANSIENT,
+                               .linger_ms = DEFAULT_DELAY_MS };
+
+    if (lua_isnoneornil(L, AT_OPTIONS)) return how;
+    luaL_checktype(L, AT_OPTIONS, LUA_TTABLE);
+    const lua_Integer delay = option_ms(L, "delay", 0, LINGER_MS_MAX);
+    const lua_Integer hold = option_ms(L, "max_hold", HOLD_MS_MIN, HOLD_MS_MAX);
+
+    if (delay >= 0) how.linger_ms = (uint64_t) (delay + (delay == DEFAULT_DELAY_MS));
+    if (hold >= 0) how.lease_ms = (uint64_t) (hold + (hold + DRIFT - 1) / DRIFT + GRACE_MS);
+    return how;
+}
+
+/* Pushes nil if the node has no time limit. */
+static void push_remaining(lua_State *L, struct tx_run *run, struct bytes path)
+{
+    const int64_t lease_ms = tx_lease_left_ms(run->tx, path);
+
+    if (lease_ms < 0) lua_pushnil(L);
+    else if (lease_ms < GRACE_MS) lua_pushinteger(L, 0);
+    else lua_pushinteger(L, (lease_ms - GRACE_MS) * DRIFT / (DRIFT + 1));
 }
 
 int tx_object_grant(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
-    const struct bytes path = tx_path_at(L, AT_PATH), data = tx_data_at(L, AT_DATA);
-    const struct tx_creation how = { .flags = TX_EPHEMERAL | TX_PARENTS | TX_TRANSIENT,
-                                     .linger_ms = linger_at(L, AT_DELAY) };
+    const struct bytes path = text_strictly_at(L, AT_PATH), data = tx_data_at(L, AT_DATA);
+    const struct tx_creation how = holder_creation(L);
 
     tx_charge_writes(L, run, 1);
     tx_charge_ancestors(L, path);
@@ -38,24 +81,166 @@ int tx_object_grant(lua_State *L)
 
     if (err == ERR_SESSION_EXPIRED) tx_raise_no_session(L, AT_PATH);
     tx_raise_if(L, err, AT_PATH);
+    lua_createtable(L, 0, 4);
     lua_pushvalue(L, AT_PATH);
+    lua_setfield(L, -2, "path");
+    lua_pushinteger(L, (lua_Integer) run->tx->zxid);
+    lua_setfield(L, -2, "token");
+    if (how.lease_ms == 0) return 1;
+    push_remaining(L, run, path);
+    lua_setfield(L, -2, "remaining");
     return 1;
+}
+
+int tx_object_remaining(lua_State *L)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes path = tx_path_at(L, AT_PATH);
+
+    tx_charge_read(L, run, TX_READ_FUEL);
+    push_remaining(L, run, path);
+    return 1;
+}
+
+/* --- ending a grant --- */
+
+/* Reads the ephemeral node whose path is at `index`. A null `token` matches any. */
+static bool read_holder(lua_State *L, int index, const lua_Integer *token, struct node *n)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes path = tx_path_at(L, index);
+
+    tx_charge_read(L, run, TX_READ_FUEL);
+    return tx_read(run->tx, path, n) && n->owner != 0 &&
+           (token == NULL || n->czxid == (uint64_t) *token);
+}
+
+/* Deletes the holder's node `n`, whose path is at `index`. */
+typedef void end_fn(lua_State *L, int index, const struct node *n);
+
+static void release_node(lua_State *L, int index, const struct node *n)
+{
+    struct tx_run *run = tx_run_of(L);
+    const bool has_default = node_linger_ms(n->life, n->life_ms) == DEFAULT_DELAY_MS;
+
+    tx_charge_writes(L, run, 1);
+    tx_raise_if(
+        L,
+        (has_default ? tx_delete_without_delay : tx_delete)(run->tx, text_at(L, index), -1),
+        index);
+}
+
+/* An owner writes its recipe's code, so that code must have created the node. */
+static void revoke_node(lua_State *L, int index, const struct node *n)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes path = text_at(L, index);
+    const bool is_manager = run->owner[0] == '\0' || creators_may_share(run->tx, path);
+
+    (void) n;
+    tx_charge_writes(L, run, 1);
+    tx_raise_if(L, tx_revoke(run->tx, path, is_manager), index);
+}
+
+/* Pushes the grant's `path`, and returns its token. */
+static lua_Integer read_grant(lua_State *L)
+{
+    int is_whole = 0;
+    const bool has_token =
+        lua_istable(L, AT_GRANT) && lua_getfield(L, AT_GRANT, "token") == LUA_TNUMBER;
+    const lua_Integer token = has_token ? lua_tointegerx(L, -1, &is_whole) : 0;
+
+    if (!is_whole || lua_getfield(L, AT_GRANT, "path") != LUA_TSTRING)
+        fault_raise(L, ERR_BAD_PARAMS, "pass the `path` and the `token` of the grant");
+    return token;
+}
+
+/* Of the node whose path is on top of the stack. */
+static bool end_node(lua_State *L, const lua_Integer *token, end_fn *end,
+                     uint64_t *delay_ms)
+{
+    struct node n;
+
+    if (!read_holder(L, lua_gettop(L), token, &n)) return false;
+    *delay_ms = node_linger_ms(n.life, n.life_ms);
+    end(L, lua_gettop(L), &n);
+    return true;
+}
+
+/* The argument is a grant, or the path of one node. Returns whether all nodes were held. */
+static bool end_grant(lua_State *L, end_fn *end, uint64_t *delay_ms)
+{
+    lua_settop(L, AT_GRANT);
+    if (lua_type(L, AT_GRANT) == LUA_TSTRING) return end_node(L, NULL, end, delay_ms);
+    const lua_Integer token = read_grant(L);
+    const int path = lua_gettop(L), paths = path + 1;
+    bool all = end_node(L, &token, end, delay_ms);
+
+    if (lua_getfield(L, AT_GRANT, "paths") != LUA_TTABLE) return all;
+    for (lua_Integer i = 1; lua_rawgeti(L, paths, i) != LUA_TNIL; i++) {
+        sandbox_charge(L, TX_TIME_FUEL);
+        if (!lua_rawequal(L, -1, path)) all = end_node(L, &token, end, delay_ms) && all;
+        lua_pop(L, 1);
+    }
+    return all;
 }
 
 int tx_object_release(lua_State *L)
 {
-    struct tx_run *run = tx_run_of(L);
-    const struct bytes path = tx_path_at(L, AT_PATH);
+    uint64_t delay_ms = DEFAULT_DELAY_MS;
+
+    lua_pushboolean(L, end_grant(L, release_node, &delay_ms));
+    if (delay_ms == DEFAULT_DELAY_MS) return 1;
+    lua_pushinteger(L, (lua_Integer) delay_ms);
+    return 2;
+}
+
+int tx_object_revoke(lua_State *L)
+{
+    uint64_t delay_ms;
+
+    lua_pushboolean(L, end_grant(L, revoke_node, &delay_ms));
+    return 1;
+}
+
+/* --- the functions that the server supplies --- */
+
+static int return_field(lua_State *L, const char *name)
+{
+    lua_createtable(L, 0, 1);
+    lua_insert(L, -2);
+    lua_setfield(L, -2, name);
+    return 1;
+}
+
+static int supplied_release(lua_State *L)
+{
+    uint64_t delay_ms;
+
+    (void) read_grant(L); /* a caller needs the token */
+    lua_pushboolean(L, end_grant(L, release_node, &delay_ms));
+    return return_field(L, "released");
+}
+
+static int supplied_remaining(lua_State *L)
+{
+    const lua_Integer token = read_grant(L);
     struct node n;
 
-    tx_charge_writes(L, run, 1);
-    const uint64_t linger_ms =
-        node_find(&run->tx->over.view, path, &n) ? node_linger_ms(n.life, n.life_ms) : 0;
-    const bool is_default = linger_ms == DEFAULT_DELAY_MS;
+    if (read_holder(L, lua_gettop(L), &token, &n))
+        push_remaining(L, tx_run_of(L), text_at(L, -1));
+    else lua_pushinteger(L, 0);
+    return return_field(L, "remaining");
+}
 
-    tx_raise_if(L, (is_default ? tx_delete_without_delay : tx_delete)(run->tx, path, -1),
-                AT_PATH);
-    if (is_default) lua_pushnil(L);
-    else lua_pushinteger(L, (lua_Integer) linger_ms);
-    return 1;
+static int call_supplied(lua_State *L)
+{
+    return sandbox_call_host(L, lua_tocfunction(L, lua_upvalueindex(2)));
+}
+
+void grant_push_function(lua_State *L, struct tx_run *run, enum grant_function which)
+{
+    tx_object_push(L, run);
+    lua_pushcfunction(L, which == GRANT_RELEASE ? supplied_release : supplied_remaining);
+    lua_pushcclosure(L, call_supplied, 2);
 }

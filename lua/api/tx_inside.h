@@ -20,6 +20,9 @@ void tx_charge_writes(lua_State *L, struct tx_run *run, uint64_t count);
 /* Pays for looking up each ancestor of a long path, as a create with missing parents does. */
 void tx_charge_ancestors(lua_State *L, struct bytes path);
 
+/* The time until the lease of the node expires, or -1 if it has none. In tx_lease.c. */
+int64_t tx_lease_left_ms(struct tx *t, struct bytes path);
+
 /* Pushes the path of the child of `parent` next to run->name, or nil. */
 int tx_push_neighbour(lua_State *L, struct tx_run *run, struct bytes parent,
                       enum kv_direction direction);
@@ -49,15 +52,20 @@ bool line_find_first(struct kv_view *v, struct bytes queue, struct node *node, s
 int tx_object_place(lua_State *L);
 int tx_object_enter(lua_State *L);
 int tx_object_leave(lua_State *L);
+int tx_object_take_turn(lua_State *L);
 int tx_object_waiters(lua_State *L);
 int tx_object_waiting(lua_State *L);
 
 int tx_object_check_kind(lua_State *L); /* in kinds.c */
+int tx_object_claim(lua_State *L);      /* in kinds.c */
 int tx_object_reserve(lua_State *L); /* in nesting.c */
 int tx_object_delay(lua_State *L);   /* in tx_granted.c */
 int tx_object_granted(lua_State *L); /* in tx_granted.c */
 int tx_object_grant(lua_State *L);   /* in tx_grant.c */
 int tx_object_release(lua_State *L); /* in tx_grant.c */
+int tx_object_revoke(lua_State *L);  /* in tx_grant.c */
+int tx_object_remaining(lua_State *L); /* in tx_grant.c */
+int tx_object_overdraft(lua_State *L); /* in tx_overdraft.c */
 int tx_object_fuel(lua_State *L);    /* in tx_timers.c */
 int tx_object_later(lua_State *L);   /* in tx_timers.c */
 int tx_object_lease(lua_State *L);   /* in tx_lease.c */

@@ -8,19 +8,25 @@
 
 /* The batch may have been opened before the caller sent its request. The time since then is
  * subtracted, so that the caller may count the result from the moment of sending. */
+int64_t tx_lease_left_ms(struct tx *t, struct bytes path)
+{
+    const uint64_t now_ms = t->clock_ms + t->clock_lag_ms;
+    struct node n;
+
+    if (!tx_read(t, path, &n) || n.life != NODE_LEASED) return -1;
+    return n.expires > now_ms ? (int64_t) (n.expires - now_ms) : 0;
+}
+
 int tx_object_lease(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     const struct bytes path = tx_path_at(L, 2);
-    const uint64_t now_ms = run->tx->clock_ms + run->tx->clock_lag_ms;
-    struct node n;
 
     tx_charge_read(L, run, TX_READ_FUEL);
-    if (tx_read(run->tx, path, &n) && n.life == NODE_LEASED) {
-        lua_pushinteger(L, n.expires > now_ms ? (lua_Integer) (n.expires - now_ms) : 0);
-    } else {
-        lua_pushnil(L);
-    }
+    const int64_t left_ms = tx_lease_left_ms(run->tx, path);
+
+    if (left_ms < 0) lua_pushnil(L);
+    else lua_pushinteger(L, left_ms);
     return 1;
 }
 

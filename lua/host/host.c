@@ -163,7 +163,8 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
         end_with_name(out, ERR_NO_RECIPE, call->recipe);
     } else if (call->describes) {
         host_run_describe(h, call, tx, source.text, out);
-    } else if (call->event == NULL ? !host_function_is_public(call->function)
+    } else if (call->event == NULL ? !host_function_is_public(call->function) &&
+                                         !grants_name_is_supplied(call->function)
                                    : call->function.len > HOST_NAME_BYTES_MAX) {
         end_with_name(out, ERR_NO_FUNCTION, call->function);
     } else {

@@ -27,9 +27,11 @@ void about_load(lua_State *L)
 {
     struct recipe_state *s = state_of(L);
     const int module = lua_gettop(L);
+    const enum schema_found found = schema_add(
+        L, &s->schema, (struct schema_module){ module, s->name, s->is_new }, &s->declared);
 
-    s->declares = schema_add(L, &s->schema, module, &s->declared);
-    if (s->declares && !s->keeps_about) drop_about(L, module);
+    s->declares = found != SCHEMA_NONE;
+    if (found == SCHEMA_MARKED && !s->keeps_about) drop_about(L, module);
 }
 
 /* The upvalues are a library's function and the index of its declaration. */
@@ -68,9 +70,11 @@ void about_load_library(lua_State *L)
     struct schema *schema = &state_of(L)->schema;
     const int library = lua_gettop(L);
     struct schema_range added;
+    const enum schema_found found = schema_add(
+        L, schema, (struct schema_module){ library, state_of(L)->name, false }, &added);
 
-    if (!schema_add(L, schema, library, &added)) return;
-    drop_about(L, library);
+    if (found == SCHEMA_NONE) return;
+    if (found == SCHEMA_MARKED) drop_about(L, library);
     push_copy(L, library);
     for (uint32_t i = added.first; i < added.first + added.count; i++) {
         const char *name = schema_name(schema, schema_function_at(schema, i)->name);
@@ -86,15 +90,18 @@ void about_load_library(lua_State *L)
 
 /* --- runs --- */
 
-void about_check_args(lua_State *L, const struct script_call *call, int index)
+void about_check_args(lua_State *L, struct tx_run *run, int index)
 {
     const struct recipe_state *s = state_of(L);
+    const struct script_call *call = run->call;
 
     if (call->event != NULL && call->event->cause != SCRIPT_LATER) return;
     const struct schema_function *f = schema_find(&s->schema, s->declared, call->function);
 
     if (s->declared.count > FREE_FUNCTIONS) sandbox_charge(L, s->declared.count / 2);
-    if (f != NULL) schema_check_args(L, &s->schema, f, s->name, index);
+    if (f == NULL) return;
+    if (f->grant.is_declared) grants_begin(L, run, f, index);
+    schema_check_args(L, &s->schema, f, s->name, index);
 }
 
 struct outcome_check {

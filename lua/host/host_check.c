@@ -317,7 +317,7 @@ void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
                 struct bytes source, struct script_result *out)
 {
     struct lua_host *h = CONTAINER_OF(scripts, struct lua_host, scripts);
-    struct recipe_state s = { .keeps_about = true };
+    struct recipe_state s = { .keeps_about = true, .is_new = true };
 
     if (!host_name_is_legal(name)) {
         end_with(out, ERR_BAD_PATH,

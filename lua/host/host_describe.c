@@ -24,39 +24,30 @@ static void list_functions(lua_State *L, struct buf *functions)
 
 enum { MODULE = 2, ABOUT, INTERFACE }; /* positions on the stack */
 
-static void copy_member(lua_State *L, const char *name)
+static void add_settings(lua_State *L)
 {
-    lua_getfield(L, ABOUT, name);
-    lua_setfield(L, INTERFACE, name);
-}
-
-/* A free-form entry may be a declaration whose author has omitted the marker. */
-static void note_unmarked(lua_State *L)
-{
-    if (!lua_istable(L, -1) || lua_getfield(L, -1, "args") != LUA_TTABLE) return;
-    lua_pushboolean(L, true);
-    lua_setfield(L, INTERFACE, "_unmarked");
+    lua_pushinteger(L, SCHEMA_FORMAT);
+    lua_setfield(L, INTERFACE, SCHEMA_MARKER);
+    if (lua_getfield(L, ABOUT, "_doc") == LUA_TSTRING) lua_setfield(L, INTERFACE, "_doc");
+    else lua_pop(L, 1);
 }
 
 /* The function's name is below the top of the stack. */
-static void add_function(lua_State *L, bool declares)
+static void add_function(lua_State *L, const struct recipe_state *s)
 {
-    const int top = lua_gettop(L);
     const char *name = lua_tostring(L, -2);
 
-    if (lua_getfield(L, ABOUT, name) == LUA_TNIL || !declares) {
-        note_unmarked(L);
-        lua_pushboolean(L, false);
-    }
+    if (schema_find(&s->schema, s->declared, text_at(L, -2)) != NULL)
+        lua_getfield(L, ABOUT, name);
+    else lua_pushboolean(L, false);
     lua_setfield(L, INTERFACE, name);
-    lua_settop(L, top);
 }
 
 /* Callers get nothing else of `about`, which may contain the author's own data. */
 static void push_interface(lua_State *L, struct bytes only)
 {
-    const bool declares =
-        CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox)->declares;
+    const struct recipe_state *s =
+        CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox);
     bool found = false;
 
     if (lua_getfield(L, MODULE, "about") != LUA_TTABLE) {
@@ -64,13 +55,12 @@ static void push_interface(lua_State *L, struct bytes only)
         lua_replace(L, ABOUT);
     }
     lua_newtable(L);
-    if (declares) copy_member(L, SCHEMA_MARKER);
-    if (declares) copy_member(L, "_doc");
+    if (s->declares) add_settings(L);
     for (lua_pushnil(L); sandbox_next(L, MODULE) != 0; lua_pop(L, 1)) {
         if (lua_type(L, -2) != LUA_TSTRING || !lua_isfunction(L, -1)) continue;
         if (!host_function_is_public(text_at(L, -2))) continue;
         if (only.ptr != NULL && !bytes_equal(only, text_at(L, -2))) continue;
-        add_function(L, declares);
+        add_function(L, s);
         found = true;
     }
     if (only.ptr == NULL || found) return;

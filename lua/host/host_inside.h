@@ -9,7 +9,7 @@
  *     host_about.c    checks runs against the declarations in `about`
  *     host_migrations.c  calls wait while their recipe's tree goes to a new version
  *     host_owners.c   runs act as their recipe's owner
- *     host_overdraft.c  built-in functions that finish work at a quota
+ *     host_grants.c   what follows from the declaration of a grant
  *     host_log.c      what they say: tx:log(), errors with their stack, steps
  *     host_records.c  what every function did; who goes over the budget too often rests */
 #ifndef LUA_HOST_HOST_INSIDE_H
@@ -54,6 +54,7 @@ struct recipe_state {
     struct schema_range declared; /* its own functions in `schema` */
     bool declares;
     bool keeps_about; /* set before loading, by code that reads the table */
+    bool is_new;      /* set before loading a source that is about to be stored */
     bool has_cancel;
     bool loading;
     uint64_t load_fuel; /* what loading it took, and no run has paid yet */
@@ -74,6 +75,8 @@ struct host_frame {
     struct owner_scope scope;
     struct recipe_caller caller;
     struct buf args, name;
+    struct schema_grant grant; /* of the running function */
+    struct tx try_tx, *around_try; /* while run.tries */
 };
 
 struct host_record; /* host_log.c */
@@ -171,8 +174,16 @@ void host_hide_trigger_error(const struct script_call *call, struct tx *tx,
                              struct script_result *out);
 void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NAME_MAX + 1]);
 
-/* host_overdraft.c: the overdraft of a run whose arguments are at the index `args`. */
-enum overdraft host_overdraft(lua_State *L, const struct tx_run *run, int args);
+/* host_grants.c */
+/* Whether it has the form FUNCTION._release or FUNCTION._remaining. */
+bool grants_name_is_supplied(struct bytes function);
+/* If the run calls such a function, and it exists, replaces the top of the stack by it. */
+bool grants_replace_by_supplied(lua_State *L, struct tx_run *run);
+/* Call before a declared grant runs. May replace run->tx, until grants_end(). */
+void grants_begin(lua_State *L, struct tx_run *run, const struct schema_function *f, int args);
+/* These two do nothing for other functions. */
+void grants_check_result(lua_State *L, struct tx_run *run, int result);
+void grants_end(struct host_frame *f, struct script_result *out);
 
 /* host_states.c */
 /* Compiles a recipe or a library and pushes its function, or raises. */
@@ -194,7 +205,7 @@ void recipe_state_push_module(lua_State *L);
 void about_load(lua_State *L);
 /* The same for a library, which it replaces by one whose functions check their arguments. */
 void about_load_library(lua_State *L);
-void about_check_args(lua_State *L, const struct script_call *call, int index);
+void about_check_args(lua_State *L, struct tx_run *run, int index);
 /* Call after a run. Replaces an outcome that the function has not declared by an error. */
 void about_check_outcome(struct recipe_state *s, const struct script_call *call,
                          struct script_result *out);

@@ -271,7 +271,7 @@ static int run_protected(lua_State *L)
     recipe_state_push_module(L);
     if (call->cancel) lua_pushliteral(L, "cancel");
     else lua_pushvalue(L, AT_NAME);
-    if (lua_rawget(L, AT_MODULE) != LUA_TFUNCTION) {
+    if (lua_rawget(L, AT_MODULE) != LUA_TFUNCTION && !grants_replace_by_supplied(L, c->run)) {
         if (call->event != NULL) {
             text_push(L, call->recipe);
             text_push(L, call->function);
@@ -289,9 +289,10 @@ static int run_protected(lua_State *L)
     }
     tx_object_push(L, c->run);
     push_arguments(L, c, AT_NAME);
-    about_check_args(L, call, AT_ARGS);
-    c->run->tx->overdraft = host_overdraft(L, c->run, AT_ARGS);
+    c->run->tx->overdraft = c->run->host->inherited;
+    about_check_args(L, c->run, AT_ARGS);
     sandbox_call_recipe(L, 3, 1);
+    grants_check_result(L, c->run, lua_gettop(L));
     take_result(L, c);
     return 0;
 }
@@ -401,6 +402,7 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
             name_trigger(b, c.call, out);
         }
     }
+    grants_end(f, out);
     if (f->run.host->checks_outcomes) about_check_outcome(f->state, c.call, out);
     out->fuel = fuel_spent(b, fuel_first) + f->state->load_fuel + pages_fuel(f->state);
     f->state->load_fuel = 0;
@@ -451,7 +453,8 @@ static void read_name(lua_State *L, struct lua_host *h, struct host_frame *f)
         fault_raise(L, ERR_BAD_PARAMS,
                     "tx:call: the function name must have the form RECIPE.FUNCTION");
     }
-    if (!host_name_is_legal(function) || function.ptr[0] == '_') {
+    if ((!host_name_is_legal(function) || function.ptr[0] == '_') &&
+        !grants_name_is_supplied(function)) {
         fault_raise(L, ERR_NO_FUNCTION, "%s: %s", text, error_text(ERR_NO_FUNCTION));
     }
     if (is_under_way(h, recipe)) {

@@ -197,6 +197,6 @@ test("tx:release returns the delay that tx:grant got, which must be valid", func
     t:equal(client:call("delay.give", args), args.delay)
   end
   for _, delay in ipairs { -1, 60001, 1.5, "5" } do
-    t:refused(client:start("delay.take", { path = "/d", delay = delay }), "the delay must be 0 to 60000")
+    t:refused(client:start("delay.take", { path = "/d", delay = delay }), "`delay` must be 0 to 60000")
   end
 end)

@@ -90,8 +90,10 @@ test("whatever is taken can be given back, by its own path, the whole's, or as i
         local answer <const> = client:call(take, asked)
         local giver <const> = stranger and t:session() or client
         local back <const> = form(asked, answer)
-        t:equal(giver:call(give_back, back), { [member] = true }, give_back)
-        t:equal(giver:call(give_back, back), { [member] = false }, give_back .. ", twice")
+        local first <const>, second <const> = giver:call(give_back, back), giver:call(give_back, back)
+        t:equal({ first[member], second[member] }, { true, false }, give_back)
+        if give_back == answer.release then t:equal({ first.released, second.released }, { true, false }) end
+        t:ok(give_back == answer.release or give_back == "queue.done", take)
         client:close()
         t:call("wipe.all", "/o")
       end

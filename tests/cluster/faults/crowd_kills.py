@@ -52,7 +52,7 @@ def candidate(client, number):
         term = call(client, "election.campaign", path="/e", value="c%d" % number)
         terms.append(term["token"])
         same(call(client, "election.resign", path="/e", token=term["token"]),
-             {"resigned": True}, "a resignation")
+             {"resigned": True, "released": True}, "a resignation")
 
 
 def adder(client, number):

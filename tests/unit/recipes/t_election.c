@@ -48,7 +48,7 @@ static void candidates_lead_in_the_order_in_which_they_came(void)
     before = token();
     size_t second = campaign(2), third = campaign(3);
     OK(bench_waits(&bench, second) && bench_waits(&bench, third));
-    STR(resign(), "{\"resigned\"=>true}");
+    STR(resign(), "{\"released\"=>true, \"resigned\"=>true}");
     STR(bench_text(&bench, second), elected());
     IS(leader(), 2);
     OK(token() > before);
@@ -70,7 +70,7 @@ static void an_old_token_ends_no_term(void)
     campaign(2);
     resign();
     STR(ask(1, "election.resign", "{ path = '/e', token = %d }", (int) before),
-        "{\"resigned\"=>false}");
+        "{\"released\"=>false, \"resigned\"=>false}");
     IS(leader(), 2);
     bench_fini(&bench);
 }
@@ -84,9 +84,9 @@ static void a_term_may_be_named_by_the_leaders_path(void)
         ask(1, "election.proclaim", "{ path = '/e', token = %d, value = 'x' }",
             (int) token()));
     STR(ask(1, "election.resign", "{ path = '/e/leader', token = %d }", (int) token()),
-        "{\"resigned\"=>true}");
+        "{\"released\"=>true, \"resigned\"=>true}");
     STR(ask(1, "election.resign", "{ path = '/e/leader', token = 101 }"),
-        "{\"resigned\"=>false}");
+        "{\"released\"=>false, \"resigned\"=>false}");
     bench_fini(&bench);
 }
 
@@ -115,7 +115,7 @@ static void an_election_may_be_called_leader_itself(void)
     ask(1, "election.campaign", "{ path = '/e/leader' }");
     OK(bench_node_read(&bench, "/e/leader/leader", &n));
     STR(ask(1, "election.resign", "{ path = '/e/leader', token = %d }", (int) n.czxid),
-        "{\"resigned\"=>true}");
+        "{\"released\"=>true, \"resigned\"=>true}");
     bench_fini(&bench);
 }
 

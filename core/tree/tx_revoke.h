@@ -1,0 +1,12 @@
+/* tx_revoke.h -- ends a grant against the will of its holder. Pure. */
+#ifndef CORE_TREE_TX_REVOKE_H
+#define CORE_TREE_TX_REVOKE_H
+
+#include "core/tree/tx.h"
+
+/* As tx_delete() of an ephemeral node, with two differences. The lock delay also starts within the
+ * holder's session, because the holder may be another thread. With `is_manager`, the node may be
+ * another user's, despite X5. */
+int tx_revoke(struct tx *t, struct bytes path, bool is_manager);
+
+#endif

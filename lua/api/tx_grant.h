@@ -1,0 +1,16 @@
+/* tx_grant.h -- the functions that the server supplies for each declared grant. */
+#ifndef LUA_API_TX_GRANT_H
+#define LUA_API_TX_GRANT_H
+
+#include "lua/api/tx.h"
+
+/* Callers append these to the name of the function that gives the grant. */
+#define GRANT_RELEASE_SUFFIX   "._release"
+#define GRANT_REMAINING_SUFFIX "._remaining"
+
+enum grant_function { GRANT_RELEASE, GRANT_REMAINING };
+
+/* Pushes a function that is called like a recipe's, with `tx` and { path, token, paths }. */
+void grant_push_function(lua_State *L, struct tx_run *run, enum grant_function which);
+
+#endif

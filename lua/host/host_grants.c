@@ -1,0 +1,199 @@
+/* host_grants.c -- what follows from the key `grant` in a function's declaration: the argument `try`,
+ * the check of the result, and the functions FUNCTION._release and FUNCTION._remaining.
+ *
+ * The rules for FUNCTION also apply to those two (rules_function() in core/access/rules.c). */
+#include <lauxlib.h>
+
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/tree/path.h"
+#include "lua/api/tx_grant.h"
+#include "lua/host/host_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/text.h"
+#include "lua/sandbox/value.h"
+#include "lua/sandbox/wait.h"
+
+static struct host_frame *frame_of(struct tx_run *run)
+{
+    return CONTAINER_OF(run, struct host_frame, run);
+}
+
+/* --- supplied functions --- */
+
+static bool split_supplied(struct bytes name, struct bytes *grant,
+                           enum grant_function *which)
+{
+    const uint8_t *dot = name.len > 0 ? memchr(name.ptr, '.', name.len) : NULL;
+
+    if (dot == NULL || name.len > HOST_NAME_BYTES_MAX) return false;
+    *grant = bytes_of(name.ptr, (size_t) (dot - name.ptr));
+    const struct bytes suffix = bytes_of(dot, name.len - grant->len);
+
+    *which = bytes_equal(suffix, BYTES_LIT(GRANT_RELEASE_SUFFIX)) ? GRANT_RELEASE
+                                                                  : GRANT_REMAINING;
+    return host_function_is_public(*grant) &&
+           (*which == GRANT_RELEASE ||
+            bytes_equal(suffix, BYTES_LIT(GRANT_REMAINING_SUFFIX)));
+}
+
+bool grants_name_is_supplied(struct bytes function)
+{
+    struct bytes grant;
+    enum grant_function which;
+
+    return split_supplied(function, &grant, &which);
+}
+
+/* A recipe's own release function must not be bypassed. */
+bool grants_replace_by_supplied(lua_State *L, struct tx_run *run)
+{
+    const struct recipe_state *s = frame_of(run)->state;
+    struct bytes grant;
+    enum grant_function which;
+
+    if (run->call->cancel || !split_supplied(run->call->function, &grant, &which))
+        return false;
+    const struct schema_function *f = schema_find(&s->schema, s->declared, grant);
+
+    if (f == NULL || !f->grant.is_declared) return false;
+    if (which == GRANT_RELEASE && f->grant.has_release) return false;
+    lua_pop(L, 1);
+    grant_push_function(L, run, which);
+    return true;
+}
+
+/* --- try --- */
+
+/* Removes `try` from the arguments unless the function lists it. */
+static bool take_try(lua_State *L, const struct schema_grant *grant, int args)
+{
+    if (!lua_istable(L, args)) return false;
+    const int type = lua_getfield(L, args, "try");
+    const bool is_flag = type == LUA_TBOOLEAN, tries = is_flag && lua_toboolean(L, -1);
+
+    if (type != LUA_TNIL && !grant->lists_try) {
+        if (!is_flag && !value_is_null(L, -1))
+            fault_raise(L, ERR_BAD_PARAMS, "the argument `try` must be true or false");
+        lua_pushnil(L);
+        lua_setfield(L, args, "try");
+    }
+    lua_pop(L, 1);
+    return tries;
+}
+
+/* A call with `try` writes to a transaction of its own, which a wait discards. */
+void grants_begin(lua_State *L, struct tx_run *run, const struct schema_function *f,
+                  int args)
+{
+    struct host_frame *frame = frame_of(run);
+    const bool tries = !f->grant.own_try && take_try(L, &f->grant, args);
+
+    if (run->call->cancel || run->call->event != NULL) return;
+    frame->grant = f->grant;
+    if (!tries) return;
+    frame->around_try = run->tx;
+    tx_begin_inside(&frame->try_tx, run->tx);
+    run->tx = &frame->try_tx;
+    run->tries = true;
+}
+
+static void end_with_nil(struct script_result *out)
+{
+    enum { PACKED_NIL = 0xc0 };
+
+    script_result_clear(out);
+    buf_put_u8(&out->value, PACKED_NIL);
+    out->outcome = SCRIPT_DONE;
+}
+
+static void end_try(struct host_frame *f, struct script_result *out)
+{
+    struct tx *around = f->around_try;
+    const struct caller_position joined_at = caller_position(around);
+
+    if (out->outcome == SCRIPT_WAIT) {
+        end_with_nil(out);
+    } else if (out->outcome == SCRIPT_DONE) {
+        if (tx_join(around, &f->try_tx) == 0) caller_join(around, &f->try_tx, joined_at);
+        else end_with(out, ERR_TOO_LARGE, BYTES_LIT("the function writes too much"));
+    }
+    if (around->acl_denial.len == 0)
+        buf_put_bytes_raw(&around->acl_denial, buf_bytes(&f->try_tx.acl_denial));
+    tx_fini(&f->try_tx);
+    f->run.tx = f->run.host->from.tx = around;
+    f->run.tries = false;
+}
+
+void grants_end(struct host_frame *f, struct script_result *out)
+{
+    f->grant.is_declared = false;
+    if (f->run.tries) end_try(f, out);
+}
+
+/* --- the result --- */
+
+static _Noreturn void reject(lua_State *L, const struct tx_run *run, const char *why)
+{
+    text_push(L, run->call->recipe);
+    text_push(L, run->call->function);
+    fault_raise(L, ERR_SCRIPT_FAILED,
+                "%s.%s does not match its declaration as a grant: %s. Return nil or the "
+                "result of tx:grant",
+                lua_tostring(L, -2), lua_tostring(L, -1), why);
+}
+
+/* Pops a path. The check needs no permission, because only the caller's own nodes pass it. */
+static void check_holder(lua_State *L, const struct tx_run *run, lua_Integer token)
+{
+    const struct bytes path =
+        lua_type(L, -1) == LUA_TSTRING ? text_at(L, -1) : BYTES_LIT("");
+    struct node n;
+
+    sandbox_charge(L, TX_READ_FUEL);
+    if (path.len == 0 || path_check(path) != 0 ||
+        !node_find(&run->tx->over.view, path, &n) || n.owner == 0 ||
+        n.owner != run->tx->session || n.czxid != (uint64_t) token) {
+        reject(
+            L, run,
+            "its `path` or one of its `paths` is not an ephemeral node of the caller whose "
+            "czxid is the `token`");
+    }
+    lua_pop(L, 1);
+}
+
+static void check_grant(lua_State *L, const struct tx_run *run, int result)
+{
+    if (!lua_istable(L, result)) reject(L, run, "its result is not a table");
+    lua_getfield(L, result, "token");
+    if (!lua_isinteger(L, -1)) reject(L, run, "its `token` is not an integer");
+    const lua_Integer token = lua_tointeger(L, -1);
+
+    lua_getfield(L, result, "path");
+    check_holder(L, run, token);
+    if (lua_getfield(L, result, "remaining") != LUA_TNIL &&
+        (!lua_isinteger(L, -1) || lua_tointeger(L, -1) < 0))
+        reject(L, run, "its `remaining` is not an integer of 0 or more");
+    if (lua_getfield(L, result, "paths") == LUA_TNIL) return;
+    if (!lua_istable(L, -1) || lua_rawlen(L, -1) == 0)
+        reject(L, run, "its `paths` is not a list of paths");
+    for (lua_Integer i = 1; lua_rawgeti(L, -1, i) != LUA_TNIL; i++)
+        check_holder(L, run, token);
+}
+
+void grants_check_result(lua_State *L, struct tx_run *run, int result)
+{
+    const struct host_frame *f = frame_of(run);
+    const int top = lua_gettop(L);
+
+    if (!f->grant.is_declared || run->waits || lua_isnil(L, result) ||
+        value_is_null(L, result) || tx_object_is_wait(L, result))
+        return;
+    check_grant(L, run, result);
+    if (f == run->host->frames) {
+        lua_pushliteral(L, "release");
+        lua_pushstring(L, schema_name(&f->state->schema, f->grant.release));
+        sandbox_set_entry(L, result);
+    }
+    lua_settop(L, top);
+}
