@@ -442,7 +442,7 @@ function registry._check_health(tx, args)
   local directory <const> = args.path .. "/.health"
   if not args.after then
     if tx:get(directory) ~= tostring(args.due) then return end -- an earlier timer has replaced it
-    tx:set(directory, nil, TRANSIENT)
+    tx:set(directory, null, TRANSIENT)
   end
   local now <const>, checked, marked, earliest = tx:clock(), 0, 0, nil
   for id, text in tx:each(directory, args.after) do

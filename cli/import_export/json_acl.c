@@ -22,9 +22,19 @@ void json_acl_put(struct buf *out, struct bytes acl)
     buf_put_u8(out, ']');
 }
 
+int64_t json_integer(const msgpack_object *value, int64_t otherwise)
+{
+    if (value == NULL || value->type != MSGPACK_OBJECT_FLOAT64)
+        return rpc_int(value, otherwise);
+    const double n = value->via.f64;
+
+    return n >= -0x1p53 && n <= 0x1p53 && n == (double) (int64_t) n ? (int64_t) n
+                                                                    : otherwise;
+}
+
 static bool read_entry(const msgpack_object *entry, struct buf *out)
 {
-    const int64_t permissions = rpc_int(rpc_member(entry, "permissions"), INT64_MAX);
+    const int64_t permissions = json_integer(rpc_member(entry, "permissions"), INT64_MAX);
     const struct bytes scheme = field_bytes(entry, "scheme"), id = field_bytes(entry, "id");
 
     if (permissions < INT32_MIN || permissions > INT32_MAX || scheme.len == 0 ||

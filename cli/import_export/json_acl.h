@@ -13,4 +13,7 @@ void json_acl_put(struct buf *out, struct bytes acl);
 /* Appends the ACL in Jute encoding to the empty `out`. Returns false if the value is no ACL. */
 bool json_acl_read(const msgpack_object *value, struct buf *out);
 
+/* The value of a whole number, also of one that is written as 5.0 or 5e0. `value` may be NULL. */
+int64_t json_integer(const msgpack_object *value, int64_t otherwise);
+
 #endif

@@ -87,7 +87,9 @@ static const char *read_member(struct json_tree *t, struct json_node *n, struct 
     if (bytes_equal(key, BYTES_LIT("data_base64"))) return read_data(t, n, value, true);
     if (bytes_equal(key, BYTES_LIT("acl"))) return read_acl(t, n, value);
     if (bytes_equal(key, BYTES_LIT("ttl_ms"))) {
-        n->ttl_ms = rpc_uint(value, 0);
+        const int64_t ms = json_integer(value, 0);
+
+        n->ttl_ms = ms > 0 ? (uint64_t) ms : 0;
         return n->ttl_ms == 0 ? "ttl_ms must be a positive number of milliseconds" : NULL;
     }
     if (bytes_equal(key, BYTES_LIT("container"))) {

@@ -7,6 +7,7 @@
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/keys.h"
 #include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/value.h"
 #include "lua/api/tx.h"
 
 #define OTHERS "..." /* among the kinds: other arguments may be given, too */
@@ -26,12 +27,16 @@ static bool is_string(lua_State *L, int index)
 
 static bool is_integer(lua_State *L, int index)
 {
-    return lua_isinteger(L, index);
+    lua_Integer n;
+
+    return value_to_integer(L, index, &n);
 }
 
 static bool is_natural(lua_State *L, int index)
 {
-    return lua_isinteger(L, index) && lua_tointeger(L, index) >= 0;
+    lua_Integer n;
+
+    return value_to_integer(L, index, &n) && n >= 0;
 }
 
 static bool is_number(lua_State *L, int index)
@@ -247,12 +252,10 @@ static bool fits_well(lua_State *L, const struct check_kind *kind)
  * argument is on top, and its name below its kind. */
 static void make_integer(lua_State *L, const struct check_kind *kind)
 {
-    int whole = 0;
+    lua_Integer number;
 
     if (kind->fits != is_integer && kind->fits != is_natural) return;
-    if (lua_type(L, -1) != LUA_TNUMBER || lua_isinteger(L, -1)) return;
-    const lua_Integer number = lua_tointegerx(L, -1, &whole);
-    if (!whole) return;
+    if (lua_isinteger(L, -1) || !value_to_integer(L, -1, &number)) return;
     lua_pop(L, 1);
     lua_pushvalue(L, -2);
     lua_pushinteger(L, number);

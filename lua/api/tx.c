@@ -11,6 +11,7 @@
 #include "core/tree/path.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/value.h"
 #include "lua/sandbox/wait.h"
 
 #define TX_OBJECT "tidelock.tx"
@@ -55,7 +56,7 @@ struct bytes tx_child_at(lua_State *L, int index)
 
 struct bytes tx_data_at(lua_State *L, int index)
 {
-    if (lua_isnoneornil(L, index)) return (struct bytes){ 0 };
+    if (lua_isnoneornil(L, index) || value_is_null(L, index)) return (struct bytes){ 0 };
     const struct bytes data = text_strictly_at(L, index);
 
     if (data.len > TX_FREE_BYTES) sandbox_charge(L, data.len / TX_DATA_BYTES_OF_FUEL);
@@ -78,10 +79,7 @@ static void take_option(lua_State *L, struct tx_options *o, size_t i)
 
     if (type != LUA_TNIL) o->given |= 1u << i;
     if (lua_toboolean(L, -1)) o->is_true |= 1u << i;
-    if (type == LUA_TNUMBER && lua_isinteger(L, -1)) {
-        o->is_integer |= 1u << i;
-        o->integers[i] = lua_tointeger(L, -1);
-    }
+    if (value_to_integer(L, -1, &o->integers[i])) o->is_integer |= 1u << i;
     lua_pop(L, 1);
 }
 
@@ -314,6 +312,19 @@ static int tx_object_delete_tree(lua_State *L)
     return 1;
 }
 
+/* A nil is usually a misspelt name, so it must not erase data. */
+static void refuse_to_erase(lua_State *L, struct tx *t, struct bytes path)
+{
+    struct node n;
+
+    if (!node_read(&t->over.view, path, &n) || n.data.len == 0) return;
+    if (tx_ask(t, PERMISSION_WRITE, path) != 0 || tx_ask_acl(t, ACL_WRITE, path, &n) != 0)
+        return; /* the write fails, and must not reveal that the node has data */
+    fault_raise(L, ERR_SCRIPT_FAILED,
+                "tx:set: the new data for %s is nil. To erase a node's data, pass `null`",
+                path.ptr);
+}
+
 static int tx_object_set(lua_State *L)
 {
     enum { VERSION, TRANSIENT, SHARED };
@@ -329,6 +340,7 @@ static int tx_object_set(lua_State *L)
     if (has_bit(o.is_true, SHARED) && (run->owner[0] == '\0' || creators_may_share(run->tx, path)))
         flags |= TX_SHARED;
     tx_charge_writes(L, run, 1);
+    if (lua_isnil(L, 3)) refuse_to_erase(L, run->tx, path);
     tx_raise_if(L, tx_set_as(run->tx, path, data, version, flags), 2);
     return 0;
 }
@@ -373,29 +385,66 @@ static bool is_word(struct bytes text)
     return text.len > 0;
 }
 
+/* Whether the details at 4 can be merged with the code at 2, which may be nil. */
+static bool are_fields(lua_State *L)
+{
+    if (!lua_istable(L, 4) || lua_rawlen(L, 4) > 0 || value_has_mark(L, 4, VALUE_ARRAY))
+        return false;
+    const bool has_room =
+        lua_getfield(L, 4, "code") == LUA_TNIL || lua_isnil(L, 2) || lua_rawequal(L, 2, -1);
+
+    lua_pop(L, 1);
+    return has_room;
+}
+
+/* Pushes {code, FIELD, ...}. The recipe's table is copied, because it may be used again. */
+static void push_refusal(lua_State *L)
+{
+    const int refusal = lua_gettop(L) + 1;
+    int fields = 4;
+
+    lua_newtable(L);
+    lua_pushvalue(L, 2);
+    lua_setfield(L, refusal, "code");
+    if (!are_fields(L)) {
+        lua_pushvalue(L, 4);
+        lua_setfield(L, refusal, "details");
+        return;
+    }
+    (void) value_prepare_table(L, &fields);
+    for (lua_pushnil(L); sandbox_next(L, fields) != 0;) {
+        sandbox_charge(L, 4);
+        lua_pushvalue(L, -2);
+        lua_insert(L, -2);
+        sandbox_set_entry(L, refusal);
+    }
+    lua_settop(L, refusal);
+}
+
 /* fail([code,] message [, details]): a code is a word, and a message stands behind it. */
 static int tx_object_fail(lua_State *L)
 {
     const bool all = lua_gettop(L) > 3; /* else a text may be details */
 
     (void) tx_run_of(L);
-    luaL_checktype(L, 2, LUA_TSTRING);
-    lua_settop(L, 4);
-    if (!is_word(text_strictly_at(L, 2)) && all) {
+    const bool may_be_code = is_word(text_strictly_at(L, 2));
+
+    if (all && !may_be_code) {
         fault_raise(L, ERR_BAD_PARAMS,
                     "tx:fail: an error code must consist of a-z, 0-9 and _, not %s",
                     lua_tostring(L, 2));
     }
-    if (lua_type(L, 3) != LUA_TSTRING || !is_word(text_strictly_at(L, 2)))
-        fault_refuse(L, 2, 3);
-
-    lua_createtable(L, 0, 2);
-    lua_pushvalue(L, 2);
-    lua_setfield(L, -2, "code");
-    lua_pushvalue(L, 4);
-    lua_setfield(L, -2, "details");
-    lua_pushfstring(L, "%s: %s", lua_tostring(L, 2), lua_tostring(L, 3));
-    fault_refuse(L, lua_gettop(L), lua_gettop(L) - 1);
+    if (all && !lua_isnil(L, 4)) luaL_checktype(L, 3, LUA_TSTRING);
+    if (may_be_code && lua_type(L, 3) == LUA_TSTRING) {
+        lua_pushfstring(L, "%s: %s", lua_tostring(L, 2), lua_tostring(L, 3));
+        lua_replace(L, 3);
+    } else {
+        lua_pushnil(L);
+        lua_insert(L, 2);
+    }
+    lua_settop(L, 4);
+    if (!lua_isnil(L, 2) || !lua_isnil(L, 4)) push_refusal(L);
+    fault_refuse(L, 3, lua_gettop(L));
 }
 
 /* The last argument may be a table of the options `names`, which is taken off. A list of paths

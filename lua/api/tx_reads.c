@@ -9,6 +9,7 @@
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/text.h"
+#include "lua/sandbox/value.h"
 
 int tx_object_now(lua_State *L)
 {
@@ -158,6 +159,7 @@ int tx_object_children(lua_State *L)
                     (int) LIST_COUNT_MAX);
     }
     lua_newtable(L);
+    luaL_setmetatable(L, VALUE_DECODED);
     buf_clear(&run->name);
     buf_put_bytes_raw(&run->name, after);
     tx_charge_read(L, run, TX_SEEK_FUEL);

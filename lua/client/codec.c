@@ -2,6 +2,9 @@
  * value looks the same on both sides: null keeps a nil's place in an array; array{} marks
  * an empty table as an array; a table with the keys 1..n is an array, any other a map.
  *
+ * A null member of a decoded map reads as nil, but is sent again until its key is assigned
+ * (lua/sandbox/nulls.h).
+ *
  * A string that is not valid UTF-8 goes as bin, and any other as str; a recipe sees no
  * difference. What comes was scanned by the client before: its depth has a limit. */
 #include <lauxlib.h>
@@ -11,6 +14,8 @@
 #include "lua/client/module.h"
 
 #define CODEC_ARRAY "tidelock.array"
+
+#define CODEC_NULLS "tidelock.nulls" /* in the metatable of a decoded map: its null members */
 
 enum { CODEC_DEPTH_MAX = 12 }; /* that of the recipes; a cycle ends here */
 
@@ -39,6 +44,41 @@ void codec_setup(lua_State *L, int module)
     lua_setfield(L, module, "null");
     lua_pushcfunction(L, mark_array);
     lua_setfield(L, module, "array");
+}
+
+/* The __newindex of a decoded map. */
+static int assign_member(lua_State *L)
+{
+    lua_pushvalue(L, 2);
+    lua_insert(L, 3);
+    lua_rawset(L, 1);
+    if (luaL_getmetafield(L, 1, CODEC_NULLS) == 0) return 0;
+    lua_insert(L, 2);
+    lua_pushnil(L);
+    lua_rawset(L, 2);
+    return 0;
+}
+
+/* Marks the table as a decoded map, and pushes the table of its null members. */
+static void push_nulls(lua_State *L, int map)
+{
+    if (luaL_getmetafield(L, map, CODEC_NULLS) != 0) return;
+    lua_newtable(L);
+    lua_createtable(L, 0, 2);
+    lua_pushvalue(L, -2);
+    lua_setfield(L, -2, CODEC_NULLS);
+    lua_pushcfunction(L, assign_member);
+    lua_setfield(L, -2, "__newindex");
+    lua_setmetatable(L, map);
+}
+
+static void copy_members(lua_State *L, int from, int to)
+{
+    for (lua_pushnil(L); lua_next(L, from) != 0;) {
+        lua_pushvalue(L, -2);
+        lua_insert(L, -2);
+        lua_rawset(L, to);
+    }
 }
 
 /* --- Lua to MessagePack --- */
@@ -147,13 +187,23 @@ static void encode_table(lua_State *L, int index, msgpack_packer *pk, int depth)
                    "deeper than %d levels",
                    CODEC_DEPTH_MAX);
     }
+    const int top = lua_gettop(L);
+    const bool is_map = luaL_getmetafield(L, index, CODEC_NULLS) != 0;
+
+    if (is_map) {
+        lua_newtable(L);
+        copy_members(L, top + 1, top + 2);
+        copy_members(L, index, top + 2);
+        index = top + 2;
+    }
     const size_t count = count_members(L, index, &sequence);
 
-    if (sequence && (count > 0 || is_marked_array(L, index))) {
+    if (!is_map && sequence && (count > 0 || is_marked_array(L, index))) {
         encode_array(L, index, pk, depth, count);
     } else {
         encode_map(L, index, pk, depth, count);
     }
+    lua_settop(L, top);
 }
 
 static void encode_value(lua_State *L, int index, msgpack_packer *pk, int depth)
@@ -192,7 +242,7 @@ static void push_object(lua_State *L, const msgpack_object *o);
 static void push_array(lua_State *L, const msgpack_object_array *a)
 {
     lua_createtable(L, (int) a->size, 0);
-    if (a->size == 0) luaL_setmetatable(L, CODEC_ARRAY); /* or it would go back as a map */
+    luaL_setmetatable(L, CODEC_ARRAY); /* or it would go back as a map once it is empty */
     for (uint32_t i = 0; i < a->size; i++) {
         push_object(L, &a->ptr[i]);
         if (lua_isnil(L, -1)) {
@@ -213,12 +263,24 @@ static bool is_key_object(const msgpack_object *o)
 /* A recipe answers no other keys; a table could not hold all of them. */
 static void push_map(lua_State *L, const msgpack_object_map *m)
 {
+    const int map = lua_gettop(L) + 1;
+
     lua_createtable(L, 0, (int) m->size);
     for (uint32_t i = 0; i < m->size; i++) {
         if (!is_key_object(&m->ptr[i].key)) continue;
         push_object(L, &m->ptr[i].key);
         push_object(L, &m->ptr[i].val);
-        lua_rawset(L, -3);
+        const bool is_null = lua_isnil(L, -1);
+
+        /* Without the mark, a map with the keys 1..n would go back as an array. */
+        if (is_null || lua_type(L, -2) == LUA_TNUMBER) push_nulls(L, map);
+        if (is_null) {
+            lua_pushvalue(L, map + 1);
+            codec_push_null(L);
+            lua_rawset(L, -3);
+        }
+        lua_settop(L, map + 2);
+        lua_rawset(L, map);
     }
 }
 

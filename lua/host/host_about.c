@@ -3,6 +3,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "lua/api/result_types.h"
 #include "lua/host/host_inside.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/text.h"
@@ -102,6 +103,14 @@ void about_check_args(lua_State *L, struct tx_run *run, int index)
     if (f == NULL) return;
     if (f->grant.is_declared) grants_begin(L, run, f, index);
     schema_check_args(L, &s->schema, f, s->name, index);
+}
+
+void about_convert_result(lua_State *L, const struct script_call *call)
+{
+    const struct recipe_state *s = state_of(L);
+    const struct schema_function *f = schema_find(&s->schema, s->declared, call->function);
+
+    if (f != NULL) result_types_apply(L, &s->schema, schema_type_at(&s->schema, f->result));
 }
 
 struct outcome_check {

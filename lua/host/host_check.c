@@ -97,14 +97,13 @@ static void check_members(lua_State *L)
 
 static int64_t ms_member(lua_State *L, const char *name, int64_t otherwise)
 {
-    int64_t ms = otherwise;
+    lua_Integer ms = otherwise;
 
     if (lua_getfield(L, -1, name) != LUA_TNIL) {
-        if (!lua_isinteger(L, -1)) {
+        if (!value_to_integer(L, -1, &ms)) {
             fault_raise(L, ERR_SCRIPT_FAILED, "on: the field `%s` must be an integer%s",
                         name, strcmp(name, "version") == 0 ? "" : " (milliseconds)");
         }
-        ms = lua_tointeger(L, -1);
     }
     lua_pop(L, 1);
     return ms;

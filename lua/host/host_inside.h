@@ -206,6 +206,7 @@ void about_load(lua_State *L);
 /* The same for a library, which it replaces by one whose functions check their arguments. */
 void about_load_library(lua_State *L);
 void about_check_args(lua_State *L, struct tx_run *run, int index);
+void about_convert_result(lua_State *L, const struct script_call *call); /* on top */
 /* Call after a run. Replaces an outcome that the function has not declared by an error. */
 void about_check_outcome(struct recipe_state *s, const struct script_call *call,
                          struct script_result *out);

@@ -49,7 +49,7 @@ static int read_error(lua_State *L)
     text = lua_tolstring(L, -1, &len);
     value_put_text(&out->message, bytes_of(text, len), HOST_MESSAGE_BYTES_MAX);
     fault_push_details(L, 2);
-    if (!lua_isnil(L, -1)) value_encode(L, -1, &out->value);
+    if (!lua_isnil(L, -1)) value_encode_result(L, -1, &out->value);
     return 0;
 }
 
@@ -94,6 +94,21 @@ bool run_has_function(lua_State *L, struct bytes name)
     return found && host_name_is_legal(name);
 }
 
+/* Pops the second result. Lua's idiom for a failure would otherwise commit, and lose its reason. */
+static void refuse_failure_idiom(lua_State *L, const struct script_call *call)
+{
+    const bool has_reason = lua_type(L, -1) == LUA_TSTRING || lua_istable(L, -1);
+
+    if (has_reason && !lua_toboolean(L, -2) && !call->cancel) {
+        fault_push_message(L, -1);
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "the function returned %s and a second value (%s), but it can have only "
+                    "one result. To reject the call, use tx:fail(message)",
+                    lua_isnil(L, -3) ? "nil" : "false", lua_tostring(L, -1));
+    }
+    lua_pop(L, 1);
+}
+
 static void take_result(lua_State *L, const struct host_call *c)
 {
     if (tx_object_is_wait(L, -1)) {
@@ -110,6 +125,7 @@ static void take_result(lua_State *L, const struct host_call *c)
     buf_clear(&c->out->paths);
     const bool is_for_client = c->run == &c->run->host->frames[0].run && c->call->event == NULL;
 
+    if (!c->call->cancel) about_convert_result(L, c->call);
     (is_for_client ? value_encode_result : value_encode)(L, -1, &c->out->value);
     /* A timer that knows nothing of steps may return any value, such as that of tx:call(). */
     c->out->continues = c->run->uses_steps && lua_toboolean(L, -1) && !value_is_null(L, -1);
@@ -291,7 +307,8 @@ static int run_protected(lua_State *L)
     push_arguments(L, c, AT_NAME);
     c->run->tx->overdraft = c->run->host->inherited;
     about_check_args(L, c->run, AT_ARGS);
-    sandbox_call_recipe(L, 3, 1);
+    sandbox_call_recipe(L, 3, 2);
+    refuse_failure_idiom(L, call);
     grants_check_result(L, c->run, lua_gettop(L));
     take_result(L, c);
     return 0;

@@ -1,10 +1,10 @@
 /* json.h -- converts between JSON (RFC 8259) and Lua values. Call it inside sandbox_call().
  *
- * Decoding   As in value.h, a null in an array becomes `null`, a member that is null is
- *            omitted, and an empty array is marked as an array. An integer stays an integer;
- *            one that does not fit in 64 bits is rejected. The last duplicate key wins.
+ * Decoding   Nulls and arrays are decoded as in value.h. An integer stays an integer; one
+ *            that does not fit in 64 bits is rejected, and so is a duplicate key.
  * Encoding   Members are written in their fixed order, on one line. An integer key becomes
- *            a string. NaN, infinities and strings that are not UTF-8 are rejected.
+ *            a string, which must not also be a key. NaN, infinities and strings that are
+ *            not UTF-8 are rejected.
  *
  * A JSON library cannot be used here: values are allocated in the sandbox and charged as
  * fuel, and a Lua error may unwind through any of these functions. */

@@ -7,6 +7,7 @@
 #include "core/base/limits.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/json_inside.h"
+#include "lua/sandbox/nulls.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/value.h"
 
@@ -95,22 +96,20 @@ static void push_array(struct json_reader *r, int table)
     luaL_setmetatable(r->L, count == 0 ? VALUE_ARRAY : VALUE_DECODED);
 }
 
-/* Moves the keys and values above `table` into the table. They are stored in order, so the
- * last duplicate key wins. */
-static void store_members(lua_State *L, int table)
+/* Moves the keys and values above `table` into the table. */
+static void store_members(struct json_reader *r, int table)
 {
+    lua_State *L = r->L;
     const int top = lua_gettop(L);
 
     if (lua_isnil(L, table)) {
         lua_createtable(L, 0, (top - table) / 2);
         lua_replace(L, table);
     }
-    for (int key = table + 1; key < top; key += 2) {
-        lua_pushvalue(L, key);
-        lua_pushvalue(L, key + 1);
-        lua_rawset(L, table);
+    while (lua_gettop(L) > table) {
+        if (nulls_add_member(L, table)) continue;
+        fail(r, lua_pushfstring(L, "an object has the key \"%s\" twice", lua_tostring(L, -1)));
     }
-    lua_settop(L, table);
 }
 
 static void push_object(struct json_reader *r, int table)
@@ -120,9 +119,9 @@ static void push_object(struct json_reader *r, int table)
     while (json_parse_member(&r->json, count)) {
         push_text(r);
         push_value(r);
-        if (++count % (PENDING_MAX / 2) == 0) store_members(r->L, table);
+        if (++count % (PENDING_MAX / 2) == 0) store_members(r, table);
     }
-    store_members(r->L, table);
+    store_members(r, table);
 }
 
 static void push_container(struct json_reader *r, bool object)

@@ -196,6 +196,8 @@ static void put_object(struct json_writer *p, int index, const struct keys *k)
         const struct key *key = k->sequence ? &place : &k->at[i];
 
         if (i > 0) buf_put_u8(p->out, ',');
+        if (key->str == NULL && keys_have_string(k))
+            value_check_key(p->L, index, key->integer);
         put_name(p, key);
         if (key->value != 0) {
             put_value(p, key->value);
@@ -230,8 +232,8 @@ static void put_keys(struct json_writer *p, int index, enum value_mark mark)
 
 static void put_table(struct json_writer *p, int index)
 {
-    const enum value_mark mark = value_mark_of(p->L, index);
     const int top = lua_gettop(p->L);
+    const enum value_mark mark = value_prepare_table(p->L, &index);
 
     if (++p->depth > JSON_NESTING_MAX) {
         fault_raise(p->L, ERR_SCRIPT_FAILED,

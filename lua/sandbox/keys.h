@@ -57,6 +57,12 @@ static inline bool keys_next_of_list(lua_State *L, int table, size_t *at)
     return false;
 }
 
+/* Strings sort last. */
+static inline bool keys_have_string(const struct keys *k)
+{
+    return !k->sequence && k->count > 0 && k->at[k->count - 1].str != NULL;
+}
+
 void key_push(lua_State *L, const struct key *key);
 
 #endif

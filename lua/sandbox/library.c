@@ -8,6 +8,7 @@
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/json.h"
 #include "lua/sandbox/keys.h"
+#include "lua/sandbox/nulls.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/strings.h"
 #include "lua/sandbox/text.h"
@@ -266,6 +267,7 @@ static int base_array(lua_State *L)
 
 static int base_map(lua_State *L)
 {
+    if (lua_gettop(L) == 1 && nulls_are_kept(L, 1)) return 1; /* it is a map already */
     return mark(L, "map", VALUE_MAP);
 }
 

@@ -3,6 +3,8 @@
 #include <lauxlib.h>
 
 #include "core/base/utf8.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/nulls.h"
 
 static void make_mark(lua_State *L, const char *mark)
 {
@@ -41,14 +43,32 @@ bool value_has_mark(lua_State *L, int index, const char *mark)
     return marked;
 }
 
-enum value_mark value_mark_of(lua_State *L, int index)
+enum value_mark value_prepare_table(lua_State *L, int *table)
 {
+    const int index = *table;
+
     if (!lua_getmetatable(L, index)) return MARK_NONE;
     lua_pop(L, 1);
     if (value_has_mark(L, index, VALUE_DECODED)) return MARK_DECODED;
     if (value_has_mark(L, index, VALUE_ARRAY)) return MARK_ARRAY;
     if (value_has_mark(L, index, VALUE_MAP)) return MARK_MAP;
-    return value_has_mark(L, index, VALUE_BINARY) ? MARK_BINARY : MARK_NONE;
+    if (value_has_mark(L, index, VALUE_BINARY)) return MARK_BINARY;
+    if (!nulls_are_kept(L, index)) return MARK_NONE;
+    nulls_push_explicit(L, index);
+    *table = lua_gettop(L);
+    return MARK_MAP;
+}
+
+void value_check_key(lua_State *L, int table, lua_Integer key)
+{
+    lua_pushfstring(L, "%I", key);
+    if (lua_rawget(L, table) != LUA_TNIL) {
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "a table has both the keys %I and \"%I\", which JSON and clients "
+                    "cannot tell apart: use one type of key",
+                    key, key);
+    }
+    lua_pop(L, 1);
 }
 
 void value_put_text(struct buf *out, struct bytes text, size_t len_max)

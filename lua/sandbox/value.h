@@ -1,10 +1,10 @@
 /* value.h -- between MessagePack and Lua values. Called inside sandbox_call() only.
  *
  * In:  nil and booleans; integers of 64 bits, floats; str and bin both to a string; arrays
- *      and maps to tables. A nil inside an array is `null` (so that places stay), a member
- *      that is nil is left out. An array and a map with integer keys are marked as
+ *      and maps to tables. A nil inside an array is `null` (so that places stay); for a
+ *      member that is nil, see nulls.h. An array and a map with integer keys are marked as
  *      what they are, so that they go out as they came. Refused: ext, integers above
- *      2^63 - 1, map keys other than strings and integers.
+ *      2^63 - 1, map keys other than strings and whole numbers, a key that comes twice.
  * Out: a string that is UTF-8 to str, any other to bin; a table with the keys 1..n to an
  *      array, any other to a map with sorted keys, {} to an empty map; array{...} to an
  *      array, map{...} to a map, binary(string) to bin whatever they hold; `null` to nil.
@@ -29,8 +29,8 @@ enum {
 #define VALUE_ARRAY  "tidelock.array"
 #define VALUE_MAP    "tidelock.map"
 #define VALUE_BINARY "tidelock.binary"
-/* A decoded array with elements: it stays an array when it is emptied. Unlike VALUE_ARRAY, it may
- * get other keys or another mark. */
+/* A listing, or a decoded array with elements: it is an array even when it is empty. Unlike
+ * VALUE_ARRAY, it may get other keys or another mark. */
 #define VALUE_DECODED "tidelock.decoded"
 
 void value_setup(lua_State *L); /* once a state */
@@ -50,7 +50,21 @@ void value_encode_result(lua_State *L, int index, struct buf *out);
 bool value_has_mark(lua_State *L, int index, const char *mark);
 
 enum value_mark { MARK_NONE = 0, MARK_ARRAY, MARK_MAP, MARK_BINARY, MARK_DECODED };
-enum value_mark value_mark_of(lua_State *L, int table);
+/* For the encoders. For a map with null members, it pushes the table to encode in its place, and
+ * updates the absolute index *table. */
+enum value_mark value_prepare_table(lua_State *L, int *table);
+
+/* Raises ERR_SCRIPT_FAILED if the table, which has this integer key, also has it as a string. */
+void value_check_key(lua_State *L, int table, lua_Integer key);
+
+/* True for 5 and 5.0, but not for "5". */
+static inline bool value_to_integer(lua_State *L, int index, lua_Integer *out)
+{
+    int is_whole = 0;
+
+    *out = lua_type(L, index) == LUA_TNUMBER ? lua_tointegerx(L, index, &is_whole) : 0;
+    return is_whole != 0;
+}
 
 /* Appends text for a person, at most `len_max` bytes, a '?' for each byte that is not
  * UTF-8: messages travel as str, which some clients refuse to read otherwise. */

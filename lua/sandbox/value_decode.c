@@ -5,6 +5,7 @@
 #include "core/base/limits.h"
 #include "core/base/utf8.h"
 #include "lua/sandbox/fault.h"
+#include "lua/sandbox/nulls.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/value.h"
 
@@ -115,9 +116,11 @@ static void decode_array(lua_State *L, struct value_decoder *d, uint64_t count)
 
 static void decode_key(lua_State *L, struct value_decoder *d)
 {
+    lua_Integer key;
+
     decode_value(L, d);
     if (lua_type(L, -1) == LUA_TSTRING) return;
-    if (!lua_isinteger(L, -1)) {
+    if (!value_to_integer(L, -1, &key)) {
         fault_raise(L, ERR_BAD_PARAMS, "a map's key must be a string or an integer");
     }
     if (++d->integer_keys > VALUE_INTEGER_KEYS_MAX) {
@@ -131,15 +134,18 @@ static void decode_key(lua_State *L, struct value_decoder *d)
 static void decode_map(lua_State *L, struct value_decoder *d, uint64_t count)
 {
     unsigned integer_keys = d->integer_keys;
+    const int map = lua_gettop(L) + 1;
 
     lua_createtable(L, 0, open_table(L, d, count));
     for (uint64_t i = 0; i < count; i++) {
         decode_key(L, d);
         decode_value(L, d);
-        lua_rawset(L, -3);
+        if (nulls_add_member(L, map)) continue;
+        fault_raise(L, ERR_BAD_PARAMS, "a map has the key %s twice", lua_tostring(L, -1));
     }
     /* Mark a map that has integer keys, so that it is not mistaken for an array. */
-    if (d->integer_keys != integer_keys) luaL_setmetatable(L, VALUE_MAP);
+    if (d->integer_keys != integer_keys && !nulls_are_kept(L, map))
+        luaL_setmetatable(L, VALUE_MAP);
     d->depth--;
 }
 

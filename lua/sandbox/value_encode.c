@@ -126,24 +126,9 @@ static void encode_key(lua_State *L, struct encoder *e, const struct key *key)
     encode_string(e, key->str, key->len);
 }
 
-static void check_distinct(lua_State *L, int table, lua_Integer key)
-{
-    lua_pushfstring(L, "%I", key);
-    if (lua_rawget(L, table) != LUA_TNIL) {
-        fault_raise(L, ERR_SCRIPT_FAILED,
-                    "a table in the result has both the keys %I and \"%I\", which clients "
-                    "cannot tell apart: use one type of key",
-                    key, key);
-    }
-    lua_pop(L, 1);
-}
-
 static void encode_map(lua_State *L, int index, struct encoder *e, const struct keys *k)
 {
-    /* Keys such as 1 and "1" can collide only if the map has a string key. String keys sort
-     * last, so checking the last key is enough. */
-    const bool may_collide =
-        e->is_result && !k->sequence && k->count > 0 && k->at[k->count - 1].str != NULL;
+    const bool may_collide = e->is_result && keys_have_string(k);
 
     check_size(L, e, k->count);
     put_map(&e->pk, k->count);
@@ -151,7 +136,7 @@ static void encode_map(lua_State *L, int index, struct encoder *e, const struct 
         const struct key place = { .integer = (lua_Integer) i + 1 };
         const struct key *key = k->sequence ? &place : &k->at[i];
 
-        if (may_collide && key->str == NULL) check_distinct(L, index, key->integer);
+        if (may_collide && key->str == NULL) value_check_key(L, index, key->integer);
         encode_key(L, e, key);
         if (key->value != 0) {
             encode_value(L, key->value, e);
@@ -203,8 +188,8 @@ static void encode_keys(lua_State *L, int index, struct encoder *e, enum value_m
 
 static void encode_table(lua_State *L, int index, struct encoder *e)
 {
-    const enum value_mark mark = value_mark_of(L, index);
     const int top = lua_gettop(L);
+    const enum value_mark mark = value_prepare_table(L, &index);
 
     if (++e->depth > VALUE_DEPTH_MAX) {
         fault_raise(L, ERR_SCRIPT_FAILED,

@@ -27,7 +27,8 @@ static struct trial *trial_of(lua_State *L)
 
 static struct bytes data_at(lua_State *L, int index)
 {
-    return lua_isnoneornil(L, index) ? (struct bytes){ 0 } : text_at(L, index);
+    if (lua_isnoneornil(L, index) || value_is_null(L, index)) return (struct bytes){ 0 };
+    return text_at(L, index);
 }
 
 /* --- answers --- */
@@ -294,6 +295,7 @@ static int children(lua_State *L)
     lua_Integer count = 0;
 
     lua_newtable(L);
+    luaL_setmetatable(L, VALUE_DECODED);
     buf_clear(&b->name);
     while (node_child_next(trial_view(b->trial), text_at(L, 1), buf_bytes(&b->name),
                            KV_FORWARD, &b->next)) {

@@ -240,11 +240,16 @@ function world:ok(value, text)
   if not value then error(text or "t:ok: expected a true value, but got false or nil", 2) end
 end
 
---- The test fails unless the call was refused with `text` in its name or message.
+--- The test fails unless the call was refused with `text` in its name or message. A Lua error, whose
+-- message may quote any word of the source, must be expected by its name.
 function world:refused(call, text)
   local refusal <const> = call:error()
   if not refusal then error(("%s was expected to fail, but it was not refused"):format(call.name), 2) end
   local said <const> = refusal.message -- begins with the name
+  if refusal.name == "script_failed" and not text:find("script_failed", 1, true) then
+    error(("%s was not refused, but failed with %s. Reject calls with tx:fail, or expect \"script_failed\"")
+          :format(call.name, show(said)), 2)
+  end
   if not said:find(text, 1, true) then error("refused with " .. show(said) .. ", not " .. show(text), 2) end
 end
 

@@ -24,16 +24,15 @@ test("a number is written by the fewest digits that give it again, and read as i
   end
 end)
 
-test("the last of several members of one name counts, however large the object is", function(t)
+test("two members of one name are an error, however large the object is", function(t)
   for _, count in ipairs { 0, 1, 30, 31, 32, 33, 70 } do
     local parts <const> = { '"a":1' }
     for i = 1, count do parts[#parts + 1] = ('"m%d":%d'):format(i, i) end
     parts[#parts + 1] = '"a":2'
-    local got <const> = t:call("data.from_json", "{" .. table.concat(parts, ",") .. "}")
-    t:equal({ got.a, got["m" .. count] }, { 2, count > 0 and count or nil })
+    t:refused(t:start("data.from_json", "{" .. table.concat(parts, ",") .. "}"), 'the key "a" twice')
   end
-  t:equal(t:call("data.from_json", ('{"%s":1,"%s":2}'):format(("x"):rep(50), ("x"):rep(50))), { [("x"):rep(50)] = 2 })
-  t:equal(t:call("data.from_json", '{"a":1,"\\u0061":2}'), { a = 2 })
+  t:refused(t:start("data.from_json", ('{"%s":1,"%s":2}'):format(("x"):rep(50), ("x"):rep(50))), "twice")
+  t:refused(t:start("data.from_json", '{"a":1,"\\u0061":2}'), "twice")
   t:equal(#t:call("data.from_json", "[" .. ("1,"):rep(199) .. "1]"), 200)
 end)
 
@@ -69,7 +68,10 @@ test("values keep their kind, and what has none in JSON is refused", function(t)
   for which, why in pairs {
     nan = "NaN", huge = "infinite", f = "a value of type function", raw = "not valid UTF-8", bin = "binary",
   } do
-    t:refused(t:start("data.odd", which), why)
+    local call <const> = t:start("data.odd", which)
+    t:refused(call, "script_failed")
+    t:ok(call:error().message:find(why, 1, true), why)
+    t:ok(not pcall(t.refused, t, call, why), "t:refused accepts a Lua error only by its name")
   end
 end)
 
@@ -81,7 +83,7 @@ test("a table that is raised reaches the caller as its text and details", functi
   local text <const>, bare <const> = t:start("data.fails", "text"), t:start("data.fails", "table")
   t:equal({ text:error().name, text:error().message }, { "script_failed", "script_failed: sold out" })
   t:equal(text:error().details, { message = "sold out", code = "sold_out", left = 0 })
-  t:refused(bare, '{"code":"sold_out","left":0}')
+  t:refused(bare, 'script_failed: {"code":"sold_out","left":0}')
   t:equal(bare:error().details.left, 0)
 end)
 

@@ -61,7 +61,7 @@ function events.overwrite(tx)
   tx:set("/audit/a", "2")
   tx:call("counter.add", { path = "/audit/n" })
   tx:call("counter.add", { path = "/audit/n" })
-  tx:set("/audit/a", nil)
+  tx:set("/audit/a", null)
 end
 
 -- Reopens the jobs of a dead worker. The trigger that announces them may fail.

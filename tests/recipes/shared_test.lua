@@ -5,7 +5,7 @@ end
 
 test("a recipe uses the code of another, loaded once", function(t)
   t:equal(t:call("shared.greet", "Ann"), "hello, Ann")
-  t:refused(t:start("shared.late"), "require() must be called at the top level of a recipe")
+  t:refused(t:start("shared.late"), "script_failed: shared:7: require() must be called at the top level of a recipe")
 end)
 
 test("a new version of the library counts from the next call on", function(t)

@@ -3,7 +3,7 @@ test("no more is taken than there is", function(t)
   t:equal(t:call("stock.take", { path = "/pens", by = 2, who = "ann" }), { left = 1 })
   local late <const> = t:start("stock.take", { path = "/pens", by = 2, who = "bob" })
   t:refused(late, "sold_out: only 1 are left")
-  t:equal(late:error().details, { code = "sold_out", details = { left = 1 } })
+  t:equal(late:error().details, { code = "sold_out", left = 1 })
   t:equal(t:query("stock.log", { path = "/pens" }), { value = { "ann 2" } })
 end)
 

@@ -167,6 +167,17 @@ rule("values_come_back_from_a_recipe_as_they_went", function()
   assert(c:call("echo.back", tidelock.array {}))
 end)
 
+rule("a_result_goes_back_as_it_came", function()
+  local c <close> = connect()
+  assert(c:create("/tidelock/recipes/mirror", [[return {
+    give = function() return { none = null, gone = null, list = { 1 }, numbered = map { "a" } } end,
+    show = function(_, args) return json.encode(args) end }]], { parents = true }))
+  local got <const> = assert(c:call("mirror.give"))
+  same(got.none, nil)
+  got.gone, got.list[1] = nil, nil
+  same(assert(c:call("mirror.show", got)), '{"list":[],"none":null,"numbered":{"1":"a"}}')
+end)
+
 rule("a_refusal_brings_the_details_that_a_recipe_gave", function()
   local c <close> = connect()
   assert(c:create("/tidelock/recipes/shop", [[return { buy = function(tx)
@@ -175,7 +186,7 @@ rule("a_refusal_brings_the_details_that_a_recipe_gave", function()
   local none <const>, err <const> = c:call("shop.buy")
   fails("refused", none, err)
   same(err.details.code, "sold_out")
-  same(err.details.details.left, 0)
+  same(err.details.left, 0)
 end)
 
 rule("what_cannot_be_sent_is_an_error", function()

@@ -203,7 +203,7 @@ static void an_invalid_declaration_is_rejected_with_its_position(void)
 static void only_tests_check_results_errors_and_waiting(void)
 {
     static const char *const cases[][3] = {
-        { "result = { n = 'integer' }", "return { n = 1.0 }",
+        { "result = { n = 'integer' }", "return { n = 1.5 }",
           "result.n must be an integer" },
         { "result = { n = 'integer' }", "return { n = 1, m = 2 }",
           "result.m is not declared" },

@@ -72,7 +72,7 @@ static void a_failed_one_leaves_nothing_and_can_be_caught(void)
                  "g = function(tx) tx:create('/x') error('bad') end");
     put("outer", "f = function(tx) tx:create('/kept') "
                  "local ok, e = pcall(tx.call, tx, 'inner.f') "
-                 "return { ok, e.name, e.message, e.details.code, e.details.details.at } end, "
+                 "return { ok, e.name, e.message, e.details.code, e.details.at } end, "
                  "g = function(tx) return tx:call('inner.g') end, "
                  "h = function(tx) return tx:call('inner.f') end");
     STR(call("outer.f", "nil"), "[false, \"refused\", \"too_late: no\", \"too_late\", 3]");

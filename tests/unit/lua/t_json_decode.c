@@ -97,10 +97,10 @@ static void uneven_values_are_whole(void)
             "local list, members = {}, {} "
             "for i = 1, n do list[i] = i == 1 and '\"' .. long .. '\"' or '' .. i "
             "members[i] = ('\"m%d\":%s'):format(i, list[i]) end "
-            "members[n + 1] = '\"m2\":\"last\"' "
+            "members[n + 1] = '\"m0\":\"last\"' "
             "local l = json.decode('[' .. table.concat(list, ',') .. ']') "
             "local m = json.decode('{' .. table.concat(members, ',') .. '}') "
-            "if #l ~= n or l[1] ~= long or l[n] ~= n or m.m1 ~= long or m.m2 ~= 'last' "
+            "if #l ~= n or l[1] ~= long or l[n] ~= n or m.m1 ~= long or m.m0 ~= 'last' "
             "or m['m' .. n] ~= n then return n end end return 'whole'"),
         "\"whole\"");
     bench_fini(&b);

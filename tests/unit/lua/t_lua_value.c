@@ -132,11 +132,11 @@ static void tables_become_arrays_or_maps(void)
     bench_fini(&b);
 }
 
-static void nil_in_an_array_keeps_its_place_and_in_a_map_is_left_out(void)
+static void nil_keeps_its_place_in_an_array_and_in_a_map(void)
 {
     fresh();
     STR(echo("9301c003"), "9301c003");
-    STR(echo("82a161c0a16201"), "81a16201");
+    STR(echo("82a161c0a16201"), "82a161c0a16201");
     STR(echo("c0"), "c0");
     bench_fini(&b);
 }
@@ -256,7 +256,7 @@ int main(void)
     TEST(floats_stay_floats_and_must_be_finite);
     TEST(text_goes_out_as_str_and_anything_else_as_bin);
     TEST(tables_become_arrays_or_maps);
-    TEST(nil_in_an_array_keeps_its_place_and_in_a_map_is_left_out);
+    TEST(nil_keeps_its_place_in_an_array_and_in_a_map);
     TEST(what_cannot_be_a_value_is_named);
     TEST(nesting_is_bounded_both_ways);
     TEST(a_header_without_content_allocates_nothing);
