@@ -172,7 +172,7 @@ add_custom_command(
   DEPENDS ${recipes} recipes/embed.sh VERBATIM)
 target_sources(tl_lua PRIVATE ${CMAKE_BINARY_DIR}/recipes_shipped.c)
 # ... and what their tests are written with.
-set(trial_library trial exploration checks signatures generated outcomes outside) # in the order of loading
+set(trial_library trial exploration checks signatures generated outcomes outside grants) # in the order of loading
 list(TRANSFORM trial_library REPLACE ".+" "lua/trial/\\0.lua")
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/trial_shipped.c

@@ -13,12 +13,14 @@ local GRACE_MS <const> = 1000
 local TIMER_GRACE_MS <const> = 61000
 
 --- Lets an hour pass, but stops after `deadlines_max` deadlines: a timer may run every second.
-function lib.pass_time(deadlines_max)
+-- It also stops once is_done(), if given, returns true.
+function lib.pass_time(deadlines_max, is_done)
   local left = HOUR_MS
   for _ = 1, deadlines_max or 100 do
     local idle <const> = host.next_deadline()
     if not idle or idle >= left then return host.advance(left) end
     host.advance(idle)
+    if is_done and is_done() then return end
     left = left - idle
   end
 end
@@ -58,7 +60,9 @@ end
 --- The checks after each step. Data that is being migrated need not satisfy the invariant.
 function lib.check_step(run)
   local kind <const>, message <const> = check_errors(run)
+  local grant_kind <const>, grant_message <const> = lib.check_grants(run)
   if kind or run.is_migrating then return kind, message end
+  if grant_kind then return grant_kind, grant_message end
   return check_invariant(run, "always")
 end
 
@@ -191,7 +195,8 @@ local function find_abandoned(run, sessions_are_closed)
     local path <const>, handle <const>, id <const> = table.unpack(node)
     local data <const>, stat <const> = host.read(path)
     if (sessions_are_closed or stat.ephemeralOwner ~= 0) and stat.ttl == 0 and not is_kept(run.spec, path) and
-       belongs_to_call(path, data, id, sessions_are_closed) then
+       (belongs_to_call(path, data, id, sessions_are_closed) or
+        stat.ephemeralOwner ~= 0 and (run.spec.grants or NONE)[host.function_of(handle)]) then
       return ("the call %s failed with %s and left behind the node %s. %s. If the node is meant to stay, add its " ..
               "path to the exploration's `keeps` list")
              :format(lib.describe_call(handle), (select(2, host.state(handle))), path,
@@ -305,16 +310,19 @@ local FINAL_CHECKS <const> = {
   check_wakeups,
   function(run) return check_leftovers(run, false) end,
   check_eventually,
+  function(run) return lib.check_stale_tokens(run) end,
   close_sessions,
   check_finally,
   function(run) return check_leftovers(run, true) end,
+  function(run) return lib.check_dead_sessions(run) end,
 }
 
 --- The checks at the end of a sequence. After calls were resent out of order, only the first applies.
 function lib.finish(run)
   host.finish_upgrade()
   for i = 1, run.is_reordered and 1 or #FINAL_CHECKS do
-    local kind <const>, message <const> = FINAL_CHECKS[i](run)
+    local kind, message = FINAL_CHECKS[i](run)
+    if not kind then kind, message = lib.check_grants(run) end
     local error_kind <const>, error_message <const> = check_errors(run)
     if error_kind then return error_kind, error_message end
     if kind then return kind, message end

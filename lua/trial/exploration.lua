@@ -166,7 +166,7 @@ local KEYS <const> = {
 }
 local FAULTS <const> = { "cancel", "timeout", "close", "expire", "new_leader", "time" }
 local CHECKS <const> = { "lost_wakeup", "late_wakeup", "not_idempotent", "script_error", "leftover",
-                         "outside_writes" }
+                         "outside_writes", "exclusion", "token_order", "release", "stale_token", "dead_session" }
 
 local function keys_of(map)
   local keys <const> = {}
@@ -175,7 +175,7 @@ local function keys_of(map)
 end
 
 local function is_integer_in(value, min, max)
-  return math.type(value) == "integer" and value >= min and value <= max
+  return math.type(value) and value % 1 == 0 and value >= min and value <= max
 end
 
 local function one_of(names)
@@ -303,7 +303,10 @@ local function prepare(name, from, outside)
   host.prepare(from or recipes)
   spec.changed = from and changed_recipes(from, recipes)
   for _, one in ipairs(recipes) do
-    if not spec.steps and one[1] == recipe then lib.generate(spec, recipe, one[2]) end
+    if one[1] == recipe then
+      spec.grants = lib.declared_grants(recipe, one[2])
+      if not spec.steps then lib.generate(spec, recipe, one[2]) end
+    end
   end
   lib.check_completes(spec, recipes, tests)
   if outside then
@@ -332,11 +335,13 @@ local function begin(spec, is_random, describes)
     run.clients[i] = host.object(client_class, { id = 0, number = i, name = NAMES[i] })
     open_session(run.clients[i])
   end
+  lib.track_grants(run)
   if spec.setup then
     local good <const>, why <const> = pcall(spec.setup, world, run.clients)
     if not good then error("setup failed: " .. tostring(why), 0) end
   end
   run.began_ms = host.now()
+  lib.end_grant_setup(run)
 end
 
 local NO_CHOICE <const> = {}
@@ -452,6 +457,8 @@ local TITLES <const> = {
   lost_wakeup = "lost wake-up", late_wakeup = "late wake-up", not_idempotent = "call is not idempotent",
   script_error = "script error", leftover = "leftover node", termination = "no termination",
   invariant = "invariant violated", step = "step failed",
+  exclusion = "two holders", token_order = "token did not rise", release = "release failed",
+  stale_token = "stale token accepted", dead_session = "blocked by a dead session",
 }
 
 local function write_test(kind)
@@ -558,8 +565,14 @@ local function conclude()
 end
 
 lib.explorer = {
-  --- The name of exploration i, or nil. A file that has none gets a generated one, named "".
-  name = function(i) return definitions[i] or i == 1 and "" or nil end,
+  --- The name of exploration i, or nil. The last is named "" and has generated steps, unless another has.
+  name = function(i)
+    if i ~= #definitions + 1 then return definitions[i] end
+    for _, name in ipairs(definitions) do
+      if not definitions[name].steps then return nil end
+    end
+    return ""
+  end,
   prepare = function(name, from)
     spec, outside_paths = prepare(name ~= "" and name or nil, from, outside_paths), nil
     return spec

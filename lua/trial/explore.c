@@ -585,6 +585,7 @@ void explore_file(const struct trial_tests *tests, const struct explore_options 
     const struct explorer s = {
         .run = run, .options = options, .report = report, .coverage = &coverage
     };
+    const unsigned failed_before = report->failed;
     struct buf name = { 0 };
     bool has_run = false;
 
@@ -593,6 +594,8 @@ void explore_file(const struct trial_tests *tests, const struct explore_options 
     for (unsigned i = 1; explore_run_name(run, i, &name); i++) {
         if (tests->only.ptr != NULL && !bytes_equal(tests->only, buf_bytes(&name)))
             continue;
+        /* Generated steps would often report the failure of written ones again. */
+        if (name.len == 0 && report->failed > failed_before) break;
         has_run = explore_one(&s, buf_bytes(&name), (struct bytes){ 0 }) || has_run;
     }
     buf_put_bytes_raw(&report->error, buf_bytes(&run->error));

@@ -44,7 +44,7 @@ struct explore_report {
         error; /* why an exploration is invalid or the recipe does not load; empty: neither */
 };
 
-/* Runs the explorations in tests->tests, or one with generated steps if there is none. Appends to
+/* Runs the explorations in tests->tests, and one with generated steps unless they have one. Appends to
  * `report`, which begins zeroed and whose buffers the caller frees. */
 void explore_file(const struct trial_tests *tests, const struct explore_options *options,
                   struct explore_report *report);

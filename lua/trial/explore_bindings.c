@@ -280,12 +280,15 @@ static bool push_function_name(lua_State *L, struct request *q)
     return true;
 }
 
-/* The function name of a call; nothing for any other request. */
+/* The function name of a call. For any other request, nil and whether it is a write. */
 static int function_of(lua_State *L)
 {
-    struct request q;
+    struct request q = { .kind = REQUEST_CALL };
 
-    return push_function_name(L, &q);
+    if (push_function_name(L, &q)) return 1;
+    lua_pushnil(L);
+    lua_pushboolean(L, q.kind == REQUEST_WRITE);
+    return 2;
 }
 
 /* The function name and arguments of a call; nothing for any other request. */

@@ -263,6 +263,28 @@ local function make_step(plan, f)
   end
 end
 
+local function origin_of(run, grant)
+  for i, call in ipairs(run.calls) do
+    if call.handle == grant.handle then return "run:result(" .. i .. ").token" end
+  end
+end
+
+-- The client releases its oldest grant, as a client library does. The recipe need not define the function.
+local function release_grant(client, _, _, run)
+  for _, grant in ipairs(run.grants.live) do
+    if grant.session == client.id then
+      local name <const>, args <const> = lib.release_of(grant)
+      run.calls[#run.calls + 1] = client:start(name, args)
+      if run.lines then
+        run.line = ("run:call(%d, %s, %s)"):format(client.number, lib.literal(name),
+                                                   lib.literal(args, { [grant.token] = origin_of(run, grant) }))
+      end
+      return
+    end
+  end
+  return false
+end
+
 local function is_lua_mistake(message)
   return message:find("attempt to ", 1, true) or message:find("bad argument #", 1, true)
 end
@@ -331,6 +353,7 @@ function lib.generate(spec, recipe, source)
     has_guesses = has_guesses or uncertain or f.is_guessed
     spec.steps[f.name] = make_step(plan, f)
   end
+  if spec.grants then spec.steps["release a grant"] = release_grant end
   lib.collect_paths(seen)
   spec.after_step = function(run)
     lib.collect_paths(seen)
