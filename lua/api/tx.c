@@ -196,9 +196,19 @@ static void charge_far(lua_State *L, struct tx_run *run)
     if (known && now > before) sandbox_charge(L, (now - before) * TX_FAR_FUEL);
 }
 
+void tx_note_node(lua_State *L, const struct tx_run *run, struct bytes path)
+{
+    if (run->call->event == NULL || run->call->event->cause != SCRIPT_MIGRATES) return;
+    if (path_check(path) != 0) return;
+    text_push(L, path);
+    lua_setfield(L, LUA_REGISTRYINDEX, TX_LAST_NODE);
+}
+
 /* Of the function of `tx` that runs: the path at 2, mostly. */
 static void tell_step(lua_State *L, struct tx_run *run)
 {
+    if (run->call->event != NULL && lua_type(L, 2) == LUA_TSTRING)
+        tx_note_node(L, run, text_at(L, 2));
     if (run->call->steps == NULL) return;
     run->step(L, run, lua_type(L, 2) == LUA_TSTRING ? text_at(L, 2) : BYTES_LIT(""));
 }

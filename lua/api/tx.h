@@ -159,6 +159,10 @@ struct tx_run {
 
 void tx_object_setup(lua_State *L); /* once a state */
 
+/* The registry's name for the path that a migration's step has used last, which its error names. */
+#define TX_LAST_NODE "tidelock.last_node"
+void tx_note_node(lua_State *L, const struct tx_run *run, struct bytes path);
+
 /* Pushes a new table of all functions of `tx`, by name. */
 void tx_object_push_methods(lua_State *L);
 

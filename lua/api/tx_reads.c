@@ -199,6 +199,7 @@ static int each_next(lua_State *L)
     if (!step(run, path, KV_FORWARD)) return 0;
     text_push(L, buf_bytes(&run->name));
     path_join(&run->other, path, buf_bytes(&run->name));
+    tx_note_node(L, run, buf_bytes(&run->other));
     if (!tx_read(run->tx, buf_bytes(&run->other), &n) || n.data.ptr == NULL) return 1;
     text_push(L, n.data);
     return 2;

@@ -46,6 +46,12 @@ static int read_error(lua_State *L)
 
     out->code = fault_code(L, 2);
     fault_push_message(L, 2);
+    if (lua_getfield(L, LUA_REGISTRYINDEX, TX_LAST_NODE) == LUA_TSTRING) {
+        lua_pushfstring(L, "%s (the migration was at the node %s)", lua_tostring(L, -2),
+                        lua_tostring(L, -1));
+    } else {
+        lua_pop(L, 1);
+    }
     text = lua_tolstring(L, -1, &len);
     value_put_text(&out->message, bytes_of(text, len), HOST_MESSAGE_BYTES_MAX);
     fault_push_details(L, 2);
