@@ -26,10 +26,10 @@ int64_t json_integer(const msgpack_object *value, int64_t otherwise)
 {
     if (value == NULL || value->type != MSGPACK_OBJECT_FLOAT64)
         return rpc_int(value, otherwise);
-    const double n = value->via.f64;
+    const double n = value->via.f64, exact_max = (double) (INT64_C(1) << 53);
 
-    return n >= -0x1p53 && n <= 0x1p53 && n == (double) (int64_t) n ? (int64_t) n
-                                                                    : otherwise;
+    if (!(n >= -exact_max && n <= exact_max)) return otherwise;
+    return n == (double) (int64_t) n ? (int64_t) n : otherwise;
 }
 
 static bool read_entry(const msgpack_object *entry, struct buf *out)

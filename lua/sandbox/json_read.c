@@ -108,7 +108,8 @@ static void store_members(struct json_reader *r, int table)
     }
     while (lua_gettop(L) > table) {
         if (nulls_add_member(L, table)) continue;
-        fail(r, lua_pushfstring(L, "an object has the key \"%s\" twice", lua_tostring(L, -1)));
+        fail(r,
+             lua_pushfstring(L, "an object has the key \"%s\" twice", lua_tostring(L, -1)));
     }
 }
 

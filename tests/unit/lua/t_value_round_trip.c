@@ -137,7 +137,8 @@ int main(void)
     bench_init(&b, (struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX,
                                             .fuel_max = SCRIPT_FUEL_MAX });
     bench_session_open(&b, 1);
-    bench_recipe_put(&b, "echo", BYTES_LIT("return { back = function(_, v) return v end }"));
+    bench_recipe_put(&b, "echo",
+                     BYTES_LIT("return { back = function(_, v) return v end }"));
     TEST(a_document_survives_each_conversion);
     TEST(a_null_member_reads_as_nil);
     TEST(an_assignment_replaces_a_null_member);
