@@ -27,9 +27,17 @@ function lib.track_grants(run)
   run.grants = run.spec.grants and { live = {}, highest = {}, pending = {}, next_request = host.requests() }
 end
 
+local function is_holder(path, token)
+  local stat <const> = select(2, host.read(path))
+  return stat and stat.czxid == token and stat.ephemeralOwner ~= 0
+end
+
+-- A token is stale only once all of its holder nodes are gone.
 local function is_held(grant)
-  local stat <const> = select(2, host.read(grant.path))
-  return stat and stat.czxid == grant.token and stat.ephemeralOwner ~= 0
+  for _, path in ipairs(grant.paths or NONE) do
+    if is_holder(path, grant.token) then return true end
+  end
+  return is_holder(grant.path, grant.token)
 end
 
 local function describe(grant)

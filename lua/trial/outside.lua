@@ -82,14 +82,18 @@ local function source_writes(code, name)
   return false
 end
 
--- `written` has the written paths and their ancestors.
-local function is_foreign(spec, path, written)
+-- `written` has the written paths and their ancestors. `verdicts` caches what the source says about each
+-- name, because a recipe may read thousands of paths.
+local function is_foreign(spec, path, written, verdicts)
   if written[path] or path == "/" or (path .. "/"):find("^/tidelock/") or path:find("%d%d%d%d%d%d") then
     return false
   end
   while path ~= "" do
     local parent <const>, name <const> = path:match("(.*)/(.*)")
-    if is_in_literal(spec.code, name) then return not source_writes(spec.code, name) end
+    if verdicts[name] == nil then
+      verdicts[name] = is_in_literal(spec.code, name) and (source_writes(spec.code, name) and "own" or "foreign")
+    end
+    if verdicts[name] then return verdicts[name] == "foreign" end
     if written[parent] then return false end -- it is one of the recipe's items
     path = parent
   end
@@ -109,7 +113,7 @@ end
 --- The paths for a second search, or nil. Those that a call reads without waiting for them come first.
 function lib.outside_paths(spec)
   local seen <const>, written <const>, paths <const> = spec.seen_paths, {}, {}
-  local is_listed <const> = {}
+  local is_listed <const>, verdicts <const> = {}, {}
   if not spec.code:find("tx:wait") and not spec.code:find("require") then return nil end
   lib.collect_paths(seen)
   for path in pairs(seen.written) do
@@ -118,7 +122,7 @@ function lib.outside_paths(spec)
   -- A flag such as "paused" may be read only by runs that then return, until it is set.
   for _, read in ipairs { seen.unawaited, seen.awaited, seen.read } do
     for path in pairs(read) do
-      if not is_listed[path] and is_foreign(spec, path, written) then
+      if not is_listed[path] and is_foreign(spec, path, written, verdicts) then
         is_listed[path] = true
         if #paths < PATHS_MAX and is_certain(spec, path) then
           paths[#paths + 1] = path
