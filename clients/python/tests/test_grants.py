@@ -88,10 +88,9 @@ def test_a_read_lock_can_be_upgraded_and_downgraded(client, other, path):
     assert other.try_write_lock(path)
 
 
-def test_a_grant_can_be_built_from_the_result_of_a_call(client, other, path):
-    result = client.call("semaphore.acquire", {"path": path, "limit": 1})
-    with tidelock.Grant(client, result, "semaphore.release") as grant:
-        assert grant.held and other.try_semaphore(path) is None
+def test_any_built_in_grant_can_be_acquired_by_name(client, other, path):
+    with client.try_acquire("semaphore.acquire", {"path": path, "limit": 1}) as grant:
+        assert grant.held and other.try_acquire("semaphore.acquire", {"path": path}) is None
     with other.acquire("id.lease", {"path": path + "-id", "size": 1}) as lease:
         assert lease.result["number"] == 0 and other.try_semaphore(path)
 

@@ -13,7 +13,7 @@ from ._core.codec import pack, unpack
 from ._guards import UNGUARDED, Guard
 from .async_client import AsyncClient
 from .async_grants import (Acquisition, AsyncClaim, AsyncGrant, AsyncLoopTerm, AsyncMembership,
-                           AsyncReadLock, AsyncTerm, AsyncWriteLock)
+                           AsyncPartition, AsyncReadLock, AsyncTerm, AsyncWriteLock)
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
 from .cancel import CancelScope
@@ -21,7 +21,7 @@ from .client import Client, Pending
 from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Error, Forked,
                      GuardFailed, LockLost, NodeExists, NoNode, NotEmpty, NotPermitted, Refused,
                      SessionExpired, Timeout, TooLarge, Unavailable)
-from .grants import Claim, Grant, LoopTerm, Membership, ReadLock, Term, WriteLock
+from .grants import Claim, Grant, LoopTerm, Membership, Partition, ReadLock, Term, WriteLock
 from .mirrors import AsyncMirror, Mirror
 from .mutexes import AsyncMutex, Mutex
 from .recipes import Config, Counter, Queue, Registry
@@ -45,5 +45,5 @@ __all__ = [
     "AsyncMirror", "Mirror", "MirrorNode", "MirrorStats",
     "AsyncMutex", "AsyncRegistration", "LoopStatus", "MemberState", "Mutex", "Registration",
     "Status", "HoldEvent", "LossEvent", "RequestEvent", "TelemetryEvent", "WaitEvent",
-    "UNGUARDED",
+    "UNGUARDED", "AsyncPartition", "Partition",
 ]

@@ -1,11 +1,10 @@
 """The parts of the public classes that are the same with and without asyncio."""
 from __future__ import annotations
 
-import contextlib
 import inspect
 import logging
 import traceback
-from typing import Any, Dict, Iterator, List, Optional, Sequence, TypeVar, Union
+from typing import Any, Dict, List, Optional, Sequence, TypeVar, Union
 
 from . import _guards
 from . import _operations as ops
@@ -143,7 +142,7 @@ class BaseGrant:
 
     @property
     def paths(self) -> List[str]:
-        """The nodes of all locks of a grant from `lock_all`. For other grants, only `path`."""
+        """All nodes of the grant, such as those of `lock_all`. Most grants have only `path`."""
         return [self._driver.engine.prefix.strip(path) for path in self._hold.paths]
 
     @property
@@ -219,17 +218,6 @@ class BaseGrant:
             _guards.lift(self._hold)
             self._driver.post(self._driver.engine.grants.release, self._hold,
                               self._hold.release_call(function, unused))
-
-    @contextlib.contextmanager
-    def _limiting(self) -> Iterator[None]:
-        """The block sets the deadline of a maximum hold time. A failure releases the grant."""
-        try:
-            yield
-            self._driver.post(self._driver.engine.grants.limit, self._hold)
-            self.check()
-        except BaseException:
-            self._release_soon()
-            raise
 
     def _require_done(self) -> None:
         """Raises an error if a claim has ended in a way that leaves its item in the queue."""

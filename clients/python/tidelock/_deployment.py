@@ -1,6 +1,7 @@
 """Stores a directory of recipes, by the algorithm in clients/WRITING.md."""
 from __future__ import annotations
 
+import logging
 import os
 import re
 from pathlib import Path
@@ -10,7 +11,7 @@ from . import _operations as ops
 from ._core.timers import clock
 from ._guards import Nodes
 from ._operations import Operation
-from .errors import Error, NoNode, make_error
+from .errors import Error, NoNode, Refused, make_error
 
 Directory = Union[str, "os.PathLike[str]"]
 
@@ -43,11 +44,15 @@ def _required(source: bytes) -> List[str]:
 def _read_directory(directory: Directory) -> Dict[str, bytes]:
     """Returns the sources by name, with libraries before the recipes that require them."""
     try:
-        files = {path.stem: path.read_bytes() for path in sorted(Path(directory).iterdir())
-                 if path.suffix == ".lua" and not path.name.startswith(".")
-                 and not path.name.endswith("_test.lua")}
+        paths = [path for path in sorted(Path(directory).iterdir())
+                 if path.suffix.lower() == ".lua" and not path.name.startswith(".")
+                 and not path.name.lower().endswith("_test.lua")]
+        files = {path.stem: path.read_bytes() for path in paths}
     except OSError as error:
         raise make_error("bad_params", str(error)) from error
+    if len(files) < len(paths):
+        raise make_error("bad_params", f"two files in {directory} differ only in the case of their "
+                                       "extension: remove one")
     visited: Set[str] = set()
     ordered: Dict[str, bytes] = {}
 
@@ -69,8 +74,8 @@ class Deployment:
     """Run `step` until it returns the names of the stored recipes, and pause between the steps."""
 
     def __init__(self, directory: Directory, timeout: Optional[float],
-                 guard: Callable[[], Nodes]) -> None:
-        self._until, self._guard = ops.deadline(timeout), guard
+                 guard: Callable[[], Nodes], log: Callable[..., None]) -> None:
+        self._until, self._guard, self._log = ops.deadline(timeout), guard, log
         self._sources = _read_directory(directory)
         self._stored: Optional[List[str]] = None
         self._attempts = 0
@@ -81,8 +86,14 @@ class Deployment:
                 return None
         changed = yield from self._compare()
         if self._stored is None:
-            if changed and not (yield from self._store(changed)):
-                return None
+            try:
+                if changed and not (yield from self._store(changed)):
+                    return None
+            except Refused as error:
+                if error.code != "replaced":
+                    raise
+                self._log(logging.WARNING, "recipes_kept", cause=str(error))
+                return []  # these files are those of an older release
             self._stored = list(changed)
             return (yield from self.step())
         for name in changed:
@@ -123,7 +134,8 @@ class Deployment:
             yield ops.write_request("multi", (writes,), {}, self._guard(),
                                     None if self._until is None else self._until - clock())
         except Error as error:
-            if error.name not in _RACES or self._attempts == _ATTEMPTS:
+            if error.name not in _RACES or self._attempts == _ATTEMPTS \
+                    or isinstance(error, Refused) and error.code == "replaced":
                 raise
             return False
         return True

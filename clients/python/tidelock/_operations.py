@@ -9,10 +9,11 @@ import math
 from typing import (Any, Callable, Dict, Generator, Iterable, List, Optional, Sequence, TypeVar,
                     Union)
 
+from ._built_ins import describe_call, kind_of
 from ._core.engine import Options
 from ._core.grants import Hold
 from ._core.prefix import PATH
-from ._core.request import Batch, Control, Request, Write
+from ._core.request import Batch, Control, Request, Write, cleanup_call
 from ._core.timers import clock
 from ._guards import BARE, Nodes, is_in_block, lift
 from .errors import Error, copy_error, make_error, name_subject
@@ -27,23 +28,7 @@ FOREVER_S = 1e9  # longer time limits do not fit into every timer
 SERVER_WAIT_S_MAX = 86400  # a longer wait is ended by the local timer
 # The servers enforce these limits too, but report them in milliseconds.
 SESSION_S_MIN, SESSION_S_MAX, DELAY_S_MAX = 1, 600, 60
-# `lock.remaining` is called if an acquisition took more than this share of the maximum hold time.
-HOLD_REFRESH_SHARE = 0.05
 LISTING_ATTEMPTS = 10
-
-RELEASES = {
-    "lock.acquire": "lock.release",
-    "lock.acquire_all": "lock.release",
-    "rwlock.read": "rwlock.release",
-    "rwlock.write": "rwlock.release",
-    "rwlock.upgrade": "rwlock.release",
-    "rwlock.downgrade": "rwlock.release",
-    "semaphore.acquire": "semaphore.release",
-    "election.campaign": "election.resign",
-    "queue.claim": "queue.give_back",
-    "registry.join": "registry.leave",
-    "id.lease": "id.release",
-}
 
 
 # --- arguments ---
@@ -110,14 +95,7 @@ def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], gua
     request.deadline, request.is_bare = deadline(timeout), guard is BARE
     if method == "call" and len(args) == 2 and isinstance(args[0], str):
         request.function, request.may_wait = args[0], True
-        request.release = RELEASES.get(args[0], "")
-        named = args[1] if isinstance(args[1], dict) else {}
-        if args[0] == "queue.take":
-            request.queue = named.get("path", "")
-        elif args[0] == "registry.join":
-            request.member = f"{named.get('path')}/members/{named.get('id')}"
-        elif args[0] == "queue.claim" and type(named.get("lease")) is int:
-            request.lease = clock(), named["lease"] / 1000
+        describe_call(request, args[0], args[1] if isinstance(args[1], dict) else {})
     return request
 
 
@@ -232,8 +210,14 @@ def delete(path: str, version: int, guard: Nodes, timeout: Optional[float]) -> O
 
 def call(function: str, args: Any, wait: Optional[float], back: str, guard: Nodes,
          timeout: Optional[float]) -> Operation[Any]:
+    def give_back(value: Any) -> Write:
+        write = cleanup_call(back, value)
+        write.is_release = True
+        return write
+
     request = _waiting_call(function, args, wait, guard, timeout)
-    request.release = back or request.release
+    if back:
+        request.kind, request.undo = kind_of(function, back), give_back
     return (yield request)["value"]
 
 
@@ -260,23 +244,21 @@ def query(function: str, args: Any, until: Optional[float]) -> Operation[Any]:
 def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
             opens_session: bool = False) -> Operation[Hold]:
     request = _waiting_call(function, args, wait)
-    request.release, request.opens_session = release or request.release, opens_session
-    if not request.release:
-        raise make_error("bad_params", f"{function} has no known release function: pass "
-                                       "release=FUNCTION_NAME to specify the recipe function that "
-                                       "releases the lock")
-    hold = yield from _hold(request)
+    request.opens_session = opens_session
+    hold = yield from _hold(request, release)
     if not hold:
         raise make_error("timeout", f"the recipe function {function} returned without "
                                     "acquiring a lock")
     return hold
 
 
-def try_acquire(function: str, args: Dict[str, Any],
-                timeout: Optional[float]) -> Operation[Optional[Hold]]:
-    request = write_request("call", (function, {**args, "try": True}), {}, (), timeout)
+def try_acquire(function: str, args: Optional[Dict[str, Any]], timeout: Optional[float],
+                release: str = "") -> Operation[Optional[Hold]]:
+    if not isinstance(args, (dict, type(None))):
+        raise make_error("bad_params", f"the arguments must be a dict, not {type(args).__name__}")
+    request = write_request("call", (function, {**(args or {}), "try": True}), {}, (), timeout)
     request.may_wait = False
-    return _hold(request)
+    return _hold(request, release)
 
 
 def convert(function: str, hold: Hold, wait: Optional[float]) -> Operation[Hold]:
@@ -288,7 +270,11 @@ def convert(function: str, hold: Hold, wait: Optional[float]) -> Operation[Hold]
     return converted
 
 
-def _hold(request: Write) -> Operation[Optional[Hold]]:
+def _hold(request: Write, release: str = "") -> Operation[Optional[Hold]]:
+    """Every grant is acquired here."""
+    if not isinstance(release, str):
+        raise make_error("bad_params", "`release` must be the name of a recipe function")
+    request.kind, request.made_at = kind_of(request.function, release), clock()
     request.wants_hold, request.is_nested = True, is_in_block()
     hold: Optional[Hold] = yield request
     if not hold:
@@ -325,16 +311,6 @@ def lock_all_args(paths: Iterable[str], delay: Optional[float],
     if isinstance(paths, (str, bytes)):
         raise make_error("bad_params", "`paths` must be a list of paths, not a single string")
     return {"paths": list(paths), **lock_args(None, False, delay, max_hold)}
-
-
-def set_deadline(hold: Hold, sent: float) -> Operation[None]:
-    """`remaining` counts from when the call was `sent`, so after a wait it is read again."""
-    remaining, now = hold.value["remaining"] / 1000, clock()
-    if now - sent > remaining * HOLD_REFRESH_SHARE:
-        args = {"path": hold.path, "token": hold.token}
-        current = yield from _update("lock.remaining", args, (), remaining)
-        sent, remaining = now, current["remaining"] / 1000
-    hold.deadline = sent + remaining
 
 
 def semaphore_args(path: str, limit: Optional[int], weight: int) -> Dict[str, Any]:

@@ -11,17 +11,16 @@ from . import _operations as ops
 from ._access import Credentials, File, Servers
 from ._base import BaseClient
 from ._core.engine import Engine
-from ._core.grants import Hold
 from ._core.request import Close
-from ._core.timers import clock
 from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
 from ._guards import IMPLICIT, Guard
 from ._leadership import Candidate
 from ._loop_driver import LoopDriver
 from ._operations import Operation
-from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncReadLock, AsyncTerm,
-                           AsyncWriteLock, acquisition, must_be_awaited)
+from ._partitions import TaskPartitions
+from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncPartition, AsyncReadLock,
+                           AsyncTerm, AsyncWriteLock, acquisition, must_be_awaited)
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
 from .errors import LockLost, make_error
@@ -186,16 +185,16 @@ class AsyncClient(BaseClient):
         the grant reports that before another client can acquire it.
         """
         args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
-        return Acquisition(self._wait_for_lock("lock.acquire", args, wait))
+        return acquisition(self, AsyncGrant, ops.acquire("lock.acquire", args, wait))
 
     @must_be_awaited
     async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                        max_hold: Optional[float] = None,
                        timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args, sent = ops.lock_args(self._full(path), reentrant, delay, max_hold), clock()
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
         hold = await self._acquire(ops.try_acquire("lock.acquire", args, timeout))
-        return await self._lock(hold, sent) if hold else None
+        return AsyncGrant(self, hold) if hold else None
 
     def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
                  delay: Optional[float] = None,
@@ -205,27 +204,16 @@ class AsyncClient(BaseClient):
         The grant is lost when any of them is. As a guard, it covers them all.
         """
         args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
-        return Acquisition(self._wait_for_lock("lock.acquire_all", args, wait))
+        return acquisition(self, AsyncGrant, ops.acquire("lock.acquire_all", args, wait))
 
     @must_be_awaited
     async def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                            max_hold: Optional[float] = None,
                            timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock_all`, but returns None unless all locks are free."""
-        args, sent = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold), clock()
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
         hold = await self._acquire(ops.try_acquire("lock.acquire_all", args, timeout))
-        return await self._lock(hold, sent) if hold else None
-
-    async def _wait_for_lock(self, function: str, args: Any, wait: Optional[float]) -> AsyncGrant:
-        sent = clock()
-        return await self._lock(await self._acquire(ops.acquire(function, args, wait)), sent)
-
-    async def _lock(self, hold: Hold, sent: float) -> AsyncGrant:
-        grant = AsyncGrant(self, hold)
-        if "remaining" in hold.value:
-            with grant._limiting():
-                await self._run(ops.set_deadline(hold, sent))
-        return grant
+        return AsyncGrant(self, hold) if hold else None
 
     def read_lock(self, path: str, wait: Optional[float] = None, *,
                   reentrant: bool = False) -> Acquisition[AsyncReadLock]:
@@ -339,6 +327,15 @@ class AsyncClient(BaseClient):
 
     # --- other recipes ---
 
+    async def run_partitions(self, path: str, count: int,
+                             task: Callable[[AsyncPartition], Awaitable[object]]) -> None:
+        """Shares `count` partitions with other workers, until it is cancelled or the client closes.
+
+        It awaits `task` for each partition of this worker, and again if the task ends early. Before
+        a partition moves, its task is cancelled, and the loop waits for it to end.
+        """
+        await TaskPartitions(self, self._full(path), count, task).run()
+
     def config(self, path: str) -> AsyncConfig:
         """Returns the configuration value at this path."""
         return AsyncConfig(self, path)
@@ -361,7 +358,7 @@ class AsyncClient(BaseClient):
         """Runs a recipe function as one transaction and returns its result.
 
         If the result arrives after a cancellation or timeout, it is passed to the function `back`.
-        Built-in recipes do not need this argument.
+        A function that declares a grant does not need this argument.
         """
         return await self._run(
             ops.call(function, self._checked(args), wait, back, self._guard(guard), timeout))
@@ -377,16 +374,27 @@ class AsyncClient(BaseClient):
 
         It skips tests and waits for data migrations, so a program can call it at every start.
         """
-        deployment = Deployment(directory, timeout, self._guard)
+        deployment = Deployment(directory, timeout, self._guard, self._current().engine.log)
         while (stored := await self._run(deployment.step())) is None:
             await asyncio.sleep(POLL_S)
         return stored
 
-    def acquire(self, function: str, args: Any, wait: Optional[float] = None, *,
+    def acquire(self, function: str, args: Any = None, wait: Optional[float] = None, *,
                 release: str = "") -> Acquisition[AsyncGrant]:
-        """Calls a function that returns ``{path, token}``. The function `release` gives it back."""
+        """Waits for the grant of a recipe function that declares one.
+
+        For any other function that returns ``{path, token}``, name its `release` function.
+        """
         return acquisition(self, AsyncGrant,
                            ops.acquire(function, self._checked(args), wait, release))
+
+    @must_be_awaited
+    async def try_acquire(self, function: str, args: Optional[Dict[str, Any]] = None, *,
+                          release: str = "",
+                          timeout: Optional[float] = None) -> Optional[AsyncGrant]:
+        """Like `acquire`, but returns None instead of waiting."""
+        hold = await self._acquire(ops.try_acquire(function, self._checked(args), timeout, release))
+        return AsyncGrant(self, hold) if hold else None
 
     # --- any protocol method ---
 

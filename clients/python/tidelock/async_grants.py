@@ -1,4 +1,4 @@
-"""Grants of the asyncio client: locks, terms, claims and memberships."""
+"""Grants of the asyncio client: locks, terms, partitions, claims and memberships."""
 from __future__ import annotations
 
 import asyncio
@@ -260,6 +260,18 @@ class AsyncLoopTerm(AsyncTerm):
         if len(self._blocks) == 1:  # the rest of the loop's body is for cleanup
             remove_fences(self)
         return self._ends_term(await self._leave(error) or error)
+
+
+class AsyncPartition(AsyncGrant):
+    """A partition that `AsyncClient.run_partitions` has given to its task. `number` counts from 0.
+
+    A cancellation tells the task to return. Unless the grant was lost, the task's writes succeed
+    until it does.
+    """
+
+    def __init__(self, client: AsyncClient, hold: Hold, number: int) -> None:
+        super().__init__(client, hold)
+        self.number = number
 
 
 class AsyncClaim(AsyncGrant, BaseClaim):

@@ -13,18 +13,17 @@ from . import _operations as ops
 from ._access import Credentials, File, Servers
 from ._base import BaseClient
 from ._core.engine import Engine
-from ._core.grants import Hold
 from ._core.request import Close, Request
-from ._core.timers import clock
 from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
 from ._guards import IMPLICIT, Guard
 from ._leadership import Candidate
 from ._operations import Operation
+from ._partitions import ThreadPartitions
 from ._thread_driver import ThreadDriver
 from .cancel import wait_slices
 from .errors import LockLost, make_error
-from .grants import Grant, LoopTerm, ReadLock, Term, WriteLock, require_plain
+from .grants import Grant, LoopTerm, Partition, ReadLock, Term, WriteLock, require_plain
 from .mirrors import Mirror
 from .mutexes import Mutex
 from .recipes import Config, Counter, Queue, Registry
@@ -201,16 +200,16 @@ class Client(BaseClient):
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
         the grant reports that before another client can acquire it.
         """
-        args, sent = ops.lock_args(self._full(path), reentrant, delay, max_hold), clock()
-        return self._lock(self._acquire(ops.acquire("lock.acquire", args, wait)), sent)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
+        return Grant(self, self._acquire(ops.acquire("lock.acquire", args, wait)))
 
     def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                  max_hold: Optional[float] = None,
                  timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args, sent = ops.lock_args(self._full(path), reentrant, delay, max_hold), clock()
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
         hold = self._acquire(ops.try_acquire("lock.acquire", args, timeout))
-        return self._lock(hold, sent) if hold else None
+        return Grant(self, hold) if hold else None
 
     def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
                  delay: Optional[float] = None, max_hold: Optional[float] = None) -> Grant:
@@ -218,28 +217,16 @@ class Client(BaseClient):
 
         The grant is lost when any of them is. As a guard, it covers them all.
         """
-        args, sent = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold), clock()
-        return self._lock(self._acquire(ops.acquire("lock.acquire_all", args, wait)), sent)
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
+        return Grant(self, self._acquire(ops.acquire("lock.acquire_all", args, wait)))
 
     def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                      max_hold: Optional[float] = None,
                      timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock_all`, but returns None unless all locks are free."""
-        args, sent = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold), clock()
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
         hold = self._acquire(ops.try_acquire("lock.acquire_all", args, timeout))
-        return self._lock(hold, sent) if hold else None
-
-    def _lock(self, hold: Hold, sent: float) -> Grant:
-        try:
-            grant = Grant(self, hold)
-            if "remaining" in hold.value:
-                with grant._limiting():
-                    self._run(ops.set_deadline(hold, sent))
-            return grant
-        except BaseException:  # such as from a signal handler
-            driver = self._current()
-            driver.post(driver.engine.grants.release, hold, hold.release_call())
-            raise
+        return Grant(self, hold) if hold else None
 
     def read_lock(self, path: str, wait: Optional[float] = None, *,
                   reentrant: bool = False) -> ReadLock:
@@ -343,6 +330,15 @@ class Client(BaseClient):
 
     # --- other recipes ---
 
+    def run_partitions(self, path: str, count: int, task: Callable[[Partition], object]) -> None:
+        """Shares `count` partitions with other workers, until the client is closed.
+
+        It calls `task` on a thread for each partition of this worker, and again if the task ends
+        early. The task must return once ``partition.stopping`` is set; only then does the partition
+        move. A `CancelScope` or a KeyboardInterrupt stops the tasks and ends the loop.
+        """
+        ThreadPartitions(self, self._full(path), count, task).run()
+
     def config(self, path: str) -> Config:
         """Returns the configuration value at this path."""
         return Config(self, path)
@@ -364,7 +360,7 @@ class Client(BaseClient):
         """Runs a recipe function as one transaction and returns its result.
 
         If the result arrives after a cancellation or timeout, it is passed to the function `back`.
-        Built-in recipes do not need this argument.
+        A function that declares a grant does not need this argument.
         """
         return self._run(
             ops.call(function, self._checked(args), wait, back, self._guard(guard), timeout))
@@ -378,16 +374,25 @@ class Client(BaseClient):
 
         It skips tests and waits for data migrations, so a program can call it at every start.
         """
-        deployment = Deployment(directory, timeout, self._guard)
+        deployment = Deployment(directory, timeout, self._guard, self._current().engine.log)
         while (stored := self._run(deployment.step())) is None:
             time.sleep(POLL_S)
         return stored
 
-    def acquire(self, function: str, args: Any, wait: Optional[float] = None, *,
+    def acquire(self, function: str, args: Any = None, wait: Optional[float] = None, *,
                 release: str = "") -> Grant:
-        """Calls a function that returns ``{path, token}``. The function `release` gives it back."""
+        """Waits for the grant of a recipe function that declares one.
+
+        For any other function that returns ``{path, token}``, name its `release` function.
+        """
         hold = self._acquire(ops.acquire(function, self._checked(args), wait, release))
         return Grant(self, hold)
+
+    def try_acquire(self, function: str, args: Optional[Dict[str, Any]] = None, *,
+                    release: str = "", timeout: Optional[float] = None) -> Optional[Grant]:
+        """Like `acquire`, but returns None instead of waiting."""
+        hold = self._acquire(ops.try_acquire(function, self._checked(args), timeout, release))
+        return Grant(self, hold) if hold else None
 
     # --- any protocol method ---
 

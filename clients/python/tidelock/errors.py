@@ -80,9 +80,10 @@ class Refused(Error):
     def recipe_details(self) -> Any:
         """The details that were passed to ``tx:fail``, such as ``{"limit": 100}``, or None."""
         value = self.details.get("value")
-        if isinstance(value, dict) and "code" in value and value.keys() <= {"code", "details"}:
-            return value.get("details")
-        return value
+        if not isinstance(value, dict):
+            return value
+        fields = {name: field for name, field in value.items() if name != "code"}
+        return fields["details"] if fields.keys() == {"details"} else fields or None
 
 
 class BadArgument(Error):

@@ -1,4 +1,4 @@
-"""Grants of the blocking client: locks, terms, claims and memberships."""
+"""Grants of the blocking client: locks, terms, partitions, claims and memberships."""
 from __future__ import annotations
 
 import contextlib
@@ -6,12 +6,11 @@ import functools
 import inspect
 import math
 import threading
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple, TypeVar, Union
+from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple, TypeVar
 
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
 from ._core.grants import Block, Hold
-from ._core.request import Control
 from ._guards import Fence, remove_fences
 from ._thread_driver import ThreadDriver
 from .cancel import CancelScope, active_scopes, wait_slices
@@ -49,14 +48,8 @@ class Grant(BaseGrant):
     client: Client
     _driver: ThreadDriver
 
-    def __init__(self, client: Client, grant: Union[Hold, Dict[str, Any]], back: str = "") -> None:
-        self.client, self._driver = client, client._current()
-        if not isinstance(grant, Hold):  # the result of `call`
-            request = Control("adopt")
-            value = {"path": grant["path"], "token": grant["token"], **grant}
-            grant = self._driver.perform(request, self._driver.engine.adopt, request, value, back)
-        assert isinstance(grant, Hold)
-        self._hold, self.back = grant, grant.release
+    def __init__(self, client: Client, hold: Hold) -> None:
+        self.client, self._driver, self._hold = client, client._current(), hold
         self._events: Dict[int, threading.Event] = {}
         self._blocks: List[Tuple[Block, Fence]] = []
 
@@ -203,6 +196,26 @@ class LoopTerm(Term):
         if isinstance(error, Cancelled) and any(s.cancelled for s in active_scopes.get()):
             return False
         return self._ends_term(error)
+
+
+class Partition(Grant):
+    """A partition that `Client.run_partitions` has given to its task.
+
+    Attributes:
+        number: The partition, from 0.
+        stopping: An event that tells the task to return. Unless the grant was lost, the task's
+            writes succeed until it does.
+    """
+
+    def __init__(self, client: Client, hold: Hold, number: int) -> None:
+        super().__init__(client, hold)
+        self.number, self.stopping = number, threading.Event()
+        self._driver.post(hold.subscribe, self.stopping.set)
+
+    def wait(self, timeout: Optional[float] = None) -> bool:
+        """Like ``stopping.wait(timeout)``, but a `CancelScope` can interrupt it."""
+        until = ops.deadline(timeout) or math.inf
+        return not self.held or any(self.stopping.wait(seconds) for seconds in wait_slices(until))
 
 
 class Claim(Grant, BaseClaim):

@@ -99,7 +99,7 @@ class DeadLetter(NamedTuple):
 class LoopStatus(NamedTuple):
     """A running loop. `error` is the text of its last failure, or empty."""
 
-    kind: Literal["leader", "worker", "registration", "follower", "mirror"]
+    kind: Literal["leader", "worker", "partitions", "registration", "follower", "mirror"]
     path: str
     state: Literal["waiting", "active", "retrying"]
     error: str

@@ -252,6 +252,16 @@ class Commands:
                      lease=seconds(options.get("lease_ms")),
                      retry_delay=seconds(options.get("retry_delay_ms", 1000)))
 
+    async def partitions(self, path, options):
+        client, bodies, grants = self.client, self.bodies, self.grants
+
+        def task(partition):
+            body = bodies[partition.number] = Body(partition.number, client)
+            grants["partition-%d" % partition.number] = partition
+            return body.run_blocking(partition) if BLOCKING else body.run(partition)
+
+        await invoke(client.run_partitions, path, options["count"], task)
+
     async def inside(self, number, name, *args):
         task = self.bodies[number].context.run(asyncio.ensure_future, self.execute(name, args))
         self.running.update({n: task for n, t in self.running.items()
@@ -362,6 +372,8 @@ class Commands:
         if kind == "join":
             return self.keep(key, await invoke(self.client.registry(path).join, **options))
         path = options.pop("paths", path)
+        if "." in kind:
+            kind, path = "acquire", kind
         name = {"read": "read_lock", "write": "write_lock", "locks": "lock_all"}.get(kind, kind)
         if options.pop("try", False):
             name = "try_" + name
@@ -382,6 +394,9 @@ class Commands:
 
     async def done(self, key):
         await invoke(self.grants[key].done)
+
+    async def field(self, key, name):
+        return self.grants[key].result[name]
 
     async def item(self, key):
         return [self.grants[key].id, self.grants[key].attempts]

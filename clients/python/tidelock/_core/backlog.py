@@ -24,7 +24,7 @@ class Backlog:
 
     def add(self, write: Write) -> None:
         key = write.body
-        if not write.release or not write.may_wait:
+        if not write.kind or not write.may_wait:
             self.queue.append(write)
         elif self._has_room(key) and key not in self.parked \
                 or write.is_nested and key not in self.counts:

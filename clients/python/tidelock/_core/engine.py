@@ -9,19 +9,19 @@ from __future__ import annotations
 import collections
 import logging
 import math
-from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional
 
 from ..errors import Error, copy_error, make_error
 from ..values import State
 from .backlog import Backlog
 from .connection import Connection
-from .grants import Grants, Hold
+from .grants import Grants, Hold, is_grant, kind_with_release
 from .link import Link
 from .loops import TRANSIENT, Loop
 from .prefix import NO_PREFIX, Prefix
 from .reporter import Reporter
-from .request import (RETRY_HERE, Batch, Control, Pause, Request, Write, cleanup_call,
-                      is_temporary, retry_delay)
+from .request import (RETRY_HERE, Batch, Control, Pause, Request, Write, is_temporary,
+                      retry_delay)
 from .session import Session
 from .shutdown import Shutdown, closed_error
 from .timers import Timers, clock
@@ -29,8 +29,6 @@ from .watches import Subscription, Watches
 
 READS_MAX = 256  # in flight; more would delay the responses to renewals
 SESSIONS_REMEMBERED = 64
-# A claim that took more than this share of its lease has waited for its item.
-LEASE_WAIT_SHARE = 0.05
 
 
 class Options(NamedTuple):
@@ -65,7 +63,7 @@ class Engine:
         self.loops: Dict[Loop, None] = {}
         self.session_ids: Deque[int] = collections.deque(maxlen=SESSIONS_REMEMBERED)
         # The memberships of abandoned joins, by their node, while later joins are in flight.
-        self.orphans: Dict[str, Tuple[int, Dict[str, Any]]] = {}
+        self.orphans: Dict[str, Hold] = {}
         self.emit: Callable[[int, str, Dict[str, Any]], None] = lambda *_: None  # set by the driver
         self.shutdown = Shutdown(self)
         self.closing = False
@@ -181,17 +179,6 @@ class Engine:
         """Cancels a call whose caller is still waiting, unless its result came first."""
         if not request.finished:
             self.withdraw(request)
-
-    def adopt(self, request: Request, value: Any, release: str) -> None:
-        """Starts to track a grant that an untyped call has returned."""
-        error = self._obstacle(Write("call", (release, {}), {}))
-        if error or not self.session:
-            request.finish(None, error or self._expiry("no new session has been opened yet"))
-        else:
-            hold = Hold(self.session, value, release)
-            hold.is_loose = True
-            self._add_hold(hold, request)
-            request.finish(hold)
 
     def watch(self, watch: Subscription) -> None:
         if self.closing:
@@ -359,7 +346,8 @@ class Engine:
             self.grants.released(write.ends, result, error)
         if write.replaces:
             value = None if error else result["value"]
-            self.grants.converted(write, bool(value and value.get("returned", True)))
+            outcome = write.replaces.kind.outcomes[0]
+            self.grants.converted(write, bool(value and value.get(outcome, True)))
         if error:
             if self.closing and error.name in ("cancelled", "session_expired"):
                 error = closed_error()
@@ -369,7 +357,10 @@ class Engine:
             self.finish(write, None, closed_error())
         else:
             self.orphans.pop(write.member, None)
-            self.finish(write, self._hold(write, result) if write.wants_hold else result)
+            if write.wants_hold:
+                self.grants.granted(write, result["value"])
+            else:
+                self.finish(write, result)
 
     def fail_all(self, error: Error) -> None:
         """Fails everything that waits for a connection that cannot be made, except the loops."""
@@ -452,63 +443,37 @@ class Engine:
             why = "" if self.link.ready else f" ({self.link.trouble})"
             self.withdraw(request, make_error("timeout", "no response arrived in time" + why))
 
-    def _hold(self, write: Write, result: Any) -> Optional[Hold]:
-        value = result["value"]
-        if not _is_grant(value):
-            if value is not None:
-                self.finish(write, None, make_error(
-                    "bad_params", f"the result of {write.function} is not a lock grant (a path and "
-                                  "a token): use call() for functions that do not acquire a lock"))
-            return None
-        assert self.session
-        hold = Hold(self.session, value, write.release)
-        self._add_hold(hold, write)
-        (sent, hold.lease), now = write.lease, clock()
-        if hold.lease:
-            waited = now - sent > hold.lease * LEASE_WAIT_SHARE
-            hold.deadline = (now if waited else sent) + hold.lease
-            self.grants.limit(hold)
-        return hold
-
-    def _add_hold(self, hold: Hold, request: Request) -> None:
-        if self.reporter:
-            self.reporter.held(hold, request)
-        self.grants.add(hold)
-
     def _undo(self, write: Write, result: Any) -> None:
         if not result or not self.session or self.session.id != write.session:
             return
         if write.replaces:  # the caller still believes that it has the earlier grant
             self.grants.lose(write.replaces, write.replaces.deleted())
-        if write.member:
-            self._undo_join(write, result)
-        elif isinstance(result, Hold):
-            self.grants.release(result, result.release_call(unused=True))
-        elif write.function == "queue.take" and result["value"]:
-            item = result["value"]  # its name starts with its priority
-            self.submit(cleanup_call("queue.add", {"path": write.queue, "value": item["value"],
-                                                   "priority": int(item["item"][:3])}))
-        elif write.release and result["value"] is not None:
-            value = result["value"]
-            if write.function == "queue.claim":  # an unused claim costs no attempt
-                value = {**value, "unused": True}
-            self.submit(cleanup_call(write.release, value))
-
-    def _undo_join(self, write: Write, result: Any) -> None:
-        """The joins of a session share one membership, which one `leave` would end for all."""
-        value = result.value if isinstance(result, Hold) else result["value"]
-        if isinstance(result, Hold):
-            self.grants.end(result, None)
-        if write.wants_hold or value["token"] == value["version"]:
-            self.orphans[write.member] = write.session, {n: value[n] for n in ("path", "token")}
+        if not write.function:
+            return
+        hold = result if isinstance(result, Hold) else None
+        value = hold.value if hold else result.get("value")
+        if not hold and write.undo and value is not None:
+            self.submit(write.undo(value))
+            return
+        kind = kind_with_release(write.kind, value) if is_grant(value) else None
+        if not kind:
+            return
+        if write.member:  # the joins of a session share one grant, which a release ends for all
+            if hold:
+                self.grants.end(hold, None)
+            if write.wants_hold or value["token"] == value["version"]:
+                self.orphans[write.member] = Hold(self.session, value, kind)
+        elif hold:
+            self.grants.release(hold, hold.release_call(unused=True))
+        else:
+            self.submit(Hold(self.session, value, kind).release_call(unused=True))
 
     def _remove_orphans(self) -> None:
         joining = {write.member for write in self.writes()}
         for member in self.orphans.keys() - joining:
-            session, grant = self.orphans.pop(member)
-            if self.session and self.session.id == session \
-                    and (grant["path"], grant["token"]) not in self.grants.holds:
-                self.backlog.add(cleanup_call("registry.leave", grant))
+            hold = self.orphans.pop(member)
+            if hold.session is self.session and (hold.path, hold.token) not in self.grants.holds:
+                self.backlog.add(hold.release_call())
 
     def _fail_writes(self, error: Error) -> None:
         unsent = self.backlog.take_all()
@@ -606,8 +571,3 @@ class Engine:
             waiters, self.waiters = self.waiters, []
             for waiter in waiters:
                 self.finish(waiter, None)
-
-
-def _is_grant(value: Any) -> bool:
-    return isinstance(value, dict) and isinstance(value.get("path"), str) \
-        and isinstance(value.get("token"), int)

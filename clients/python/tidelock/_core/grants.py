@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple
 from ..errors import Error, make_error
 from .connection import Connection
 from .reporter import Origin
-from .request import Request, Write, cleanup_call
+from .request import DECLARED, GrantKind, Request, Write, cleanup_call
 from .session import Session
 from .timers import Timer, clock
 
@@ -19,7 +19,21 @@ if TYPE_CHECKING:
 # One `grant.watch` subscribes a connection to all deletions in a session. Later ones only detect a
 # deletion that overtook the grant's response, so they wait, and a brief hold needs none.
 CHECK_DELAY_S = 0.01
-OUTCOMES = ("released", "resigned", "returned", "done", "left")  # false: the grant was gone
+# An acquisition that took more than this share of its time limit has probably waited.
+WAIT_SHARE = 0.05
+
+
+def is_grant(value: Any) -> bool:
+    return isinstance(value, dict) and isinstance(value.get("path"), str) \
+        and isinstance(value.get("token"), int)
+
+
+def kind_with_release(kind: Optional[GrantKind], value: Dict[str, Any]) -> Optional[GrantKind]:
+    """The server names the release function in the result of a declared grant."""
+    if kind and kind.release:
+        return kind
+    release = value.get("release")
+    return (kind or DECLARED)._replace(release=release) if isinstance(release, str) else None
 
 
 class Hold:
@@ -27,12 +41,13 @@ class Hold:
 
     origin: Optional[Origin] = None  # only with a telemetry hook
 
-    def __init__(self, session: Session, value: Dict[str, Any], release: str) -> None:
-        self.session, self.value, self.release = session, value, release
+    def __init__(self, session: Session, value: Dict[str, Any], kind: GrantKind) -> None:
+        self.session, self.value, self.kind = session, value, kind
         self.path: str = value["path"]
         self.token: int = value["token"]
-        # All its nodes. Only `lock.acquire_all` returns more than one.
-        self.paths: List[str] = release == "lock.release" and value.get("paths") or [self.path]
+        paths = value.get("paths")  # an undeclared function may use this field for something else
+        self.paths: List[str] = paths if isinstance(paths, list) and self.path in paths \
+            else [self.path]
         self.deadline = math.inf  # of the maximum hold time, or of a claim's lease
         self.timer: Optional[Timer] = None
         self.lease = 0.0  # seconds
@@ -68,15 +83,19 @@ class Hold:
 
     def release_call(self, function: str = "", unused: bool = False) -> Write:
         args: Dict[str, Any] = {"path": self.path, "token": self.token}
-        if len(self.paths) > 1:
+        if self.paths is self.value.get("paths"):
             args["paths"] = self.paths
-        if self.release == "queue.give_back":
+        if self.kind.is_claim:
             args["item"] = self.value["item"]  # saves the recipe a search
             if unused:  # the delivery costs no attempt
                 args["unused"] = True
             if self.failure:
                 args["error"] = self.failure
-        return cleanup_call(function or self.release, args)
+        write = cleanup_call(function or self.kind.release, args)
+        write.is_release = True
+        if self.kind.is_deletable and not function:
+            write.node = self.path, self.token
+        return write
 
     def deleted(self) -> Error:
         return make_error("no_node", f"the node {self.path} was deleted, so this client no longer "
@@ -128,6 +147,30 @@ class Grants:
         # Loose holds that were lost with their session. A bare write may rely on one of them.
         self.unreleased: Dict[Hold, None] = {}
 
+    def granted(self, write: Write, value: Any) -> None:
+        """Finishes an acquisition with its hold, or with None if it has not been granted."""
+        engine = self.engine
+        kind = kind_with_release(write.kind, value) if is_grant(value) else None
+        if not kind:
+            engine.finish(write, None, None if value is None else _not_a_grant(write, value))
+            return
+        assert engine.session
+        hold = Hold(engine.session, value, kind)
+        if engine.reporter:
+            engine.reporter.held(hold, write)
+        self.add(hold)
+        now, remaining = clock(), value.get("remaining")
+        if write.lease:
+            has_waited, hold.lease = now - write.made_at > write.lease * WAIT_SHARE, write.lease
+            self._limit(hold, (now if has_waited else write.made_at) + hold.lease)
+        elif type(remaining) in (int, float):
+            function = kind.remaining or ("release" in value and write.function + "._remaining")
+            if function and now - write.made_at > remaining / 1000 * WAIT_SHARE:
+                self._refresh(write, hold, function, now + remaining / 1000)
+                return
+            self._limit(hold, write.made_at + remaining / 1000)
+        engine.finish(write, hold)
+
     def add(self, hold: Hold) -> None:
         for path in hold.paths:
             self.holds.setdefault((path, hold.token), []).append(hold)
@@ -168,17 +211,6 @@ class Grants:
             hold.error = error
             self._report_loss(hold, error)
 
-    def limit(self, hold: Hold) -> None:
-        """Starts the timer for the hold's deadline, which an extension may move."""
-        def check() -> None:
-            if hold.is_overdue():
-                self.end(hold, hold.expired())
-            else:
-                self.limit(hold)
-
-        if not hold.ended:
-            hold.timer = self.engine.timers.at(hold.deadline, check)
-
     def release(self, hold: Hold, write: Write) -> None:
         """Ends a hold before the servers can grant it to another client, and only once."""
         self.engine.check_session()
@@ -215,8 +247,9 @@ class Grants:
         value = result and result.get("value")
         if error and error.name in ("session_expired", "closed"):
             self.lose(hold, error)
-        elif error and error.name == "guard_failed" \
-                or isinstance(value, dict) and any(value.get(n) is False for n in OUTCOMES):
+        elif error and error.name == "guard_failed" or value is False \
+                or isinstance(value, dict) and any(value.get(name) is False
+                                                   for name in hold.kind.outcomes):
             self.lose(hold, hold.deleted())
 
     def converted(self, write: Write, is_replaced: bool) -> None:
@@ -253,11 +286,38 @@ class Grants:
             if hold.conversion:
                 is_own = by_owner and not hold.conversion.withdrawn
             else:  # other code of this client must not end a block or a membership unnoticed
-                is_own = by_owner and not hold.blocks and hold.release != "registry.leave"
+                is_own = by_owner and not hold.blocks and not hold.kind.is_shared
             self.end(hold, None if is_own else hold.deleted())
 
     def all(self) -> List[Hold]:
         return list(dict.fromkeys(hold for holds in self.holds.values() for hold in holds))
+
+    def _refresh(self, write: Write, hold: Hold, function: str, until: float) -> None:
+        """`remaining` counts from the sending of a call, so after a wait it is read again."""
+        def answered(_: Request) -> None:
+            if not request.error and not write.finished:
+                self._limit(hold, sent + request.result["value"].get("remaining", math.inf) / 1000)
+                self.engine.finish(write, hold)
+                return
+            if not self.engine.stopped:
+                self.release(hold, hold.release_call(unused=True))
+            self.engine.finish(write, None, request.error)
+
+        request = Write("call", (function, {"path": hold.path, "token": hold.token}), {})
+        request.deadline, request.callback, sent = until, answered, clock()
+        self.engine.submit(request)
+
+    def _limit(self, hold: Hold, deadline: float) -> None:
+        """Starts the timer for the hold's deadline, which an extension may move."""
+        def check() -> None:
+            if hold.is_overdue():
+                self.end(hold, hold.expired())
+            else:
+                hold.timer = self.engine.timers.at(hold.deadline, check)
+
+        hold.deadline = deadline
+        if not hold.ended and deadline != math.inf:
+            hold.timer = self.engine.timers.at(deadline, check)
 
     def _check_later(self) -> None:
         holds, self.unchecked = self.unchecked, []
@@ -288,3 +348,13 @@ class Grants:
         if not request.error and not request.result["held"]:
             is_own = hold.conversion and not hold.conversion.withdrawn
             self.end(hold, None if is_own else hold.deleted())
+
+
+def _not_a_grant(write: Write, value: Any) -> Error:
+    if not is_grant(value):
+        return make_error("bad_params", f"the result of {write.function} is not a grant (a path "
+                                        "and a token): use call() for other functions")
+    return make_error("bad_params", (
+        f"{write.function} does not declare a grant, so this client cannot release {value['path']} "
+        "before its session ends: add `grant = {}` to the function's declaration, or pass "
+        "release=FUNCTION_NAME"))

@@ -1,4 +1,4 @@
-"""The state and the backoff of leader loops, registrations, followers and mirrors."""
+"""The state and the backoff of a loop, such as a leader loop, a registration or a follower."""
 from __future__ import annotations
 
 import logging
@@ -26,11 +26,12 @@ def backoff(failures: int, longest: float) -> float:
 class Loop:
     """Any thread may use it. It is listed in the client's status until `end`."""
 
-    def __init__(self, engine: Engine, kind: Any, path: str) -> None:
+    def __init__(self, engine: Engine, kind: Any, path: str, is_listed: bool = True) -> None:
         self.engine = engine
         self.status = LoopStatus(kind, engine.prefix.strip(path), "waiting", "")
         self.failures, self.active_since = 0, math.inf
-        engine.loops[self] = None
+        if is_listed:
+            engine.loops[self] = None
 
     def end(self) -> None:
         self.engine.loops.pop(self, None)

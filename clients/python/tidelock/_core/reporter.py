@@ -21,12 +21,6 @@ if TYPE_CHECKING:
     from .grants import Hold
 
 BACKLOG_MAX = 100_000  # events; a hook that is stuck must not exhaust the memory
-KINDS = {
-    "lock.acquire": "lock", "lock.acquire_all": "lock", "semaphore.acquire": "semaphore",
-    "rwlock.read": "read_lock", "rwlock.downgrade": "read_lock",
-    "rwlock.write": "write_lock", "rwlock.upgrade": "write_lock",
-    "election.campaign": "election", "queue.claim": "claim", "registry.join": "member",
-}
 
 
 class Origin(NamedTuple):
@@ -52,16 +46,15 @@ class Reporter:
         """Runs in the caller, before the request is submitted."""
         if isinstance(request, (Control, Pause)):
             return
-        kind = KINDS.get(getattr(request, "function", ""), "custom")
+        kind = request.kind.label if isinstance(request, Write) and request.kind else "custom"
         origin = request.origin = Origin(contextvars.copy_context(), kind, None, time.time(),
                                          clock())
         request.callback = functools.partial(self._finished, origin, request.callback)
 
     def held(self, hold: Hold, request: Request) -> None:
         context = request.origin.context if request.origin else contextvars.Context()
-        kind = KINDS.get(getattr(request, "function", ""), "custom")
         path = _first_path(request) or hold.shown_path
-        hold.origin = Origin(context, kind, path, time.time(), clock())
+        hold.origin = Origin(context, hold.kind.label, path, time.time(), clock())
 
     def ended(self, origin: Origin) -> None:
         self._emit(origin, HoldEvent(origin.kind, origin.path, origin.started,

@@ -4,7 +4,7 @@ from __future__ import annotations
 import math
 import random
 import struct
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..errors import Error, make_error, name_subject
 from .codec import encode, pack, unpack
@@ -28,6 +28,22 @@ _PLACEHOLDERS = dict.fromkeys(("session", "seq", "ack"), (1 << 64) - 1)
 _NUMBERS = struct.Struct(">9sQ5sQ5sQ")
 _WAIT = struct.Struct(">Q")  # `timeout_ms` precedes these numbers, and is replaced likewise
 _RESERVED = frozenset((*_PLACEHOLDERS, "abandon"))
+
+
+class GrantKind(NamedTuple):
+    """How to treat the grants of one function. The defaults are those of a declared grant."""
+
+    label: str = "custom"  # for telemetry
+    release: str = ""  # the function that ends a grant; "": the result names it
+    outcomes: Tuple[str, ...] = ("released",)  # false in that function's result: the grant was gone
+    remaining: str = ""  # the function that reads the time limit; "": FUNCTION._remaining
+    is_claim: bool = False  # its release returns an item, and says whether that was used
+    is_shared: bool = False  # other code of this client may get the same node, and release it
+    is_deletable: bool = False  # deleting the node can replace a release that needs disk space
+    is_patient: bool = False  # only a persistent rejection ends the retries of its acquisition
+
+
+DECLARED = GrantKind()
 
 
 def is_temporary(error: Error) -> bool:
@@ -144,12 +160,14 @@ class Write(Request):
     """A request with a sequence number, which must get a response even if its caller is gone."""
 
     function = ""  # of a recipe call
-    queue = ""  # the path of a `queue.take`, whose item may have to be put back
-    member = ""  # the node of a `registry.join`
-    lease = (0.0, 0.0)  # of a `queue.claim`: when the call was made, and the seconds
+    member = ""  # the node of a shared grant
+    lease = 0.0  # of a claim, in seconds
+    made_at = 0.0  # of an acquisition, whose time limit counts from then
+    undo: Optional[Callable[[Any], Write]] = None  # reverses a result that arrives too late
     is_nested = False  # an acquisition inside a block
     wait_until: Optional[float] = None  # when the servers must end the wait of a call
-    release = ""  # the function that releases what this call acquires
+    kind: Optional[GrantKind] = None  # if this call is known to acquire something
+    is_release = False  # it is never abandoned
     wants_hold = False  # the result is a Hold
     replaces: Optional[Hold] = None  # the grant that this call converts
     ends: Optional[Hold] = None  # the grant that this call releases
@@ -212,6 +230,4 @@ def cleanup_call(function: str, args: Dict[str, Any]) -> Write:
     """Returns a call that gives something back. It is never withdrawn."""
     write = Write("call", (function, args), {})
     write.function, write.insistent, write.uncancellable = function, True, True
-    if function in ("queue.give_back", "registry.leave") and "token" in args:
-        write.node = args["path"], args["token"]
     return write

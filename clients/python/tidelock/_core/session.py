@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 RETRY_S = {"busy": 10, "disk_full": 5}  # how long a write is retried after these rejections
 # After this long without a rejection, a call has been waiting, and its retry period restarts.
 REJECTION_GAP_S = 10
-NEVER_ABANDONED = (".release", ".resign", "queue.give_back", "queue.done", "registry.leave")
 MALFORMED = ("bad_params", "bad_option", "unknown_method", "bad_path", "too_large")
 # Limits for the results that no write has acknowledged. The overhead also limits their number.
 ACK_SOON_BYTES, ACK_NOW_BYTES, RESULT_OVERHEAD_BYTES = 8 << 10, 1 << 20, 128
@@ -168,10 +167,11 @@ def _should_abandon(write: Write, error: Error) -> bool:
     if now - write.last_rejected_at >= REJECTION_GAP_S:
         write.rejected_at = now
     write.last_rejected_at = now
-    if write.abandoned or write.function.endswith(NEVER_ABANDONED) \
+    if write.abandoned or write.is_release \
             or write.method.startswith("user."):  # these methods lack the option
         return False
     deadline = math.inf if write.deadline is None else write.deadline
     if error.details.get("persistent") or write.withdrawn or now + 0.2 >= deadline:
         return True
-    return write.function != "election.campaign" and now - write.rejected_at >= RETRY_S[error.name]
+    is_patient = write.kind and write.kind.is_patient
+    return not is_patient and now - write.rejected_at >= RETRY_S[error.name]

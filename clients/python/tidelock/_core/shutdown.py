@@ -39,10 +39,10 @@ class Shutdown:
         unused = [hold for hold in engine.grants.all() if not hold.is_used]
         engine.grants.end_all(closed_error())
         self.claims = [hold for hold in (*unused, *(b.hold for b in list(engine.grants.blocks)))
-                       if hold.release == "queue.give_back" and not hold.ended_with]
+                       if hold.kind.is_claim and not hold.ended_with]
         engine.watches.end_all(closed_error())
         for write in engine.writes():
-            if write.release and write.may_wait and not write.finished:
+            if write.kind and write.may_wait and not write.finished:
                 engine.withdraw(write, closed_error())
         self._flush_leases()
         engine.link.hurry()
