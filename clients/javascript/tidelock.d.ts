@@ -106,6 +106,11 @@ export interface AcquireOptions extends WaitOptions {
   try?: boolean
 }
 
+export interface GrantOptions extends AcquireOptions {
+  /** The function that releases the grant. It is needed only if the acquiring function does not declare a grant. */
+  release?: string | undefined
+}
+
 export interface ReadWriteOptions extends AcquireOptions {
   /** Lets this client acquire what it already holds. Otherwise, a second acquisition waits for the first. */
   reentrant?: boolean | undefined
@@ -198,7 +203,7 @@ export interface Status {
   /** The last connection failure. It is empty while a server is connected. */
   lastError: string
   loops: Array<{
-    kind: 'leader' | 'worker' | 'registration' | 'follower' | 'mirror'
+    kind: 'leader' | 'worker' | 'partitions' | 'registration' | 'follower' | 'mirror'
     path: string
     state: 'waiting' | 'active' | 'retrying'
     /** The last failure, or empty. */
@@ -299,6 +304,12 @@ export class Client extends EventEmitter {
   /** Waits for permits of a counting semaphore. */
   semaphore (path: string, options?: Waiting<SemaphoreOptions>): Promise<Grant>
   semaphore (path: string, options: SemaphoreOptions): Promise<Grant | null>
+  /** Waits for the grant of a recipe function that declares one. Paths in `args` need {@link fullPath}. */
+  acquire<Result = any> (name: string, args?: unknown, options?: Waiting<GrantOptions>): Promise<Grant<Result>>
+  acquire<Result = any> (name: string, args: unknown, options: GrantOptions): Promise<Grant<Result> | null>
+  /** Like {@link withLock}, for the grant of {@link acquire}. */
+  withGrant<T> (name: string, args: unknown, work: (grant: Grant) => T | PromiseLike<T>, options?: Waiting<GrantOptions>): Promise<T>
+  withGrant<T> (name: string, args: unknown, work: (grant: Grant) => T | PromiseLike<T>, options: GrantOptions): Promise<T | null>
 
   /** Campaigns once, and waits to be elected. Observers see `value`, such as an address. */
   lead (path: string, value?: string, options?: Waiting<AcquireOptions>): Promise<Term>
@@ -314,6 +325,12 @@ export class Client extends EventEmitter {
   /** Yields each leader's value, or `undefined` while there is none. Unlike {@link Election.follow}, it needs a session. */
   leaders (path: string, options?: StopOptions): AsyncGenerator<string | undefined, void>
 
+  /**
+   * Shares `count` partitions with other workers, and runs `task` for each partition of this one, again if it settles early.
+   * The task must settle once `partition.signal` is aborted; only then does the partition move. `options.signal` and
+   * `close` stop the tasks and end the loop.
+   */
+  runPartitions (path: string, count: number, task: (partition: Partition) => unknown, options?: StopOptions): Promise<void>
   election (path: string): Election
   config (path: string): Config
   queue (path: string): Queue
@@ -324,7 +341,8 @@ export class Client extends EventEmitter {
   fullPath (path: string): string
   /**
    * Runs a recipe function as one transaction. In the result, valid UTF-8 is a string and other bytes are a Buffer.
-   * @param release the function that gets the result if it arrives after a cancellation or a timeout
+   * @param release the function that gets the result if it arrives after a cancellation or a timeout. A function that
+   * declares a grant does not need it.
    */
   call<Result = any> (name: string, args?: unknown, options?: WaitOptions, release?: string): Promise<Result>
   /** Runs a recipe function read-only. It needs no session. */
@@ -338,11 +356,13 @@ export class Client extends EventEmitter {
 }
 
 /** Something that a session holds: a lock, permits, a term, a claim or a membership. */
-export class Grant implements Guard {
-  /** Tracks the result of a custom recipe. `releaseFunction` is called with its path and token. */
-  constructor (client: Client, grant: Guard, releaseFunction: string)
+export class Grant<Result = any> implements Guard {
+  /** Tracks a result of `call` that has no time limit. Prefer {@link Client.acquire}. */
+  constructor (client: Client, grant: Guard, releaseFunction?: string)
   readonly client: Client
-  /** Of a grant from `lockAll`: the nodes of all its locks. As a guard, the grant covers them all. */
+  /** The complete result of the recipe function that returned the grant. */
+  readonly result: Result
+  /** Of a grant with several nodes, as from `lockAll`: all of them. As a guard, the grant covers them all. */
   readonly paths?: readonly string[]
   /** The path of the grant's node. */
   readonly path: string
@@ -395,6 +415,12 @@ export interface WriteLock extends Grant {
 export interface Term extends Grant {
   /** Changes the value that observers see. */
   proclaim (value: string, options?: WriteOptions): Promise<void>
+}
+
+/** Its `signal` also tells the task to stop. Unless the grant was lost, the task's writes succeed until it settles. */
+export interface Partition extends Grant {
+  /** From 0. */
+  readonly number: number
 }
 
 export interface Leader extends Guard {

@@ -6,7 +6,7 @@ const { inspect } = require('./node').util
 const { Core } = require('./core')
 const { putRecipes } = require('./deployment')
 const { createError } = require('./errors')
-const { checkWork } = require('./grant')
+const { acquireAny, checkWork } = require('./grant')
 const { listChildren } = require('./listing')
 const { Mirror } = require('./mirror')
 const { OWN, call, checkOptions, query, read, withPrefix, write } = require('./operations')
@@ -14,6 +14,7 @@ const { Config } = require('./recipes/config')
 const { Counter } = require('./recipes/counter')
 const { Election, lead, whileLeading } = require('./recipes/election')
 const locks = require('./recipes/locks')
+const { PartitionsLoop } = require('./recipes/partitions')
 const { Queue } = require('./recipes/queue')
 const { Registry } = require('./recipes/registry')
 const { asyncDispose, getCore, runBlock } = require('./symbols')
@@ -100,6 +101,13 @@ class Client extends EventEmitter {
   writeLock (path, options) { return locks.writeLock(this, path, options) }
   semaphore (path, options) { return locks.semaphore(this, path, options) }
   lead (path, value, options) { return lead(this, path, value, options) }
+  acquire (name, args, options) { return acquireAny(this, name, args, options) }
+
+  async withGrant (name, args, work, options) {
+    checkWork(work)
+    const grant = await this.acquire(name, args, options)
+    return grant && grant[runBlock](work)
+  }
 
   async withLock (path, work, options) {
     checkWork(work)
@@ -127,6 +135,7 @@ class Client extends EventEmitter {
   // Other recipes
 
   async putRecipes (directory, options) { return putRecipes(this.#core, directory, checkOptions(options)) }
+  async runPartitions (path, count, task, options) { await new PartitionsLoop(this, path, count, task, options).run() }
   election (path) { return new Election(this, path) }
   config (path) { return new Config(this, path) }
   queue (path) { return new Queue(this, path) }
@@ -137,7 +146,7 @@ class Client extends EventEmitter {
 
   fullPath (path) { return this.#core.prefix.add(path) }
   async call (name, args, options, release) {
-    return call(this.#core, name, this.#core.prefix.checked(args), options, { release: release ?? undefined })
+    return call(this.#core, name, this.#core.prefix.checked(args), options, { back: release ?? undefined })
   }
 
   async query (name, args, options) { return query(this.#core, name, this.#core.prefix.checked(args), options) }

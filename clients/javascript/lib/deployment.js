@@ -39,9 +39,11 @@ async function readFiles (location) {
   try {
     const directory = location instanceof URL ? fileURLToPath(location) : location
     for (const file of (await readdir(directory)).sort()) {
-      if (file.startsWith('.') || !file.endsWith('.lua') || file.endsWith('_test.lua')) continue
+      if (file.startsWith('.') || !/\.lua$/i.test(file) || /_test\.lua$/i.test(file)) continue
+      const name = file.slice(0, -'.lua'.length)
+      if (files.has(name)) throw new Error(`two files in ${directory} are the recipe ${name}: remove one`)
       const source = await readFile(join(directory, file))
-      if (!required(source).includes('tidelock')) files.set(file.slice(0, -'.lua'.length), source)
+      if (!required(source).includes('tidelock')) files.set(name, source)
     }
   } catch (error) {
     throw createError('bad_params', error.message)
@@ -108,6 +110,10 @@ async function putRecipes (core, directory, options) {
     try {
       stored = await store(core, recipes, limits)
     } catch (error) {
+      if (error?.reason === 'replaced') { // these files are those of an older release
+        core.log('warning', 'recipes_kept', { cause: error.message })
+        return []
+      }
       if (!RACES.includes(error?.code) || attempt === ATTEMPTS) throw error
     }
   }

@@ -2,17 +2,18 @@
 'use strict'
 
 const { inspect } = require('./node').util
+const { kindOf } = require('./built-ins')
 const { createError } = require('./errors')
 const { Fence, UNGUARDED, enclosingGrants, lift } = require('./guards')
 const { deletedError, releasedError } = require('./holdings')
-const { OWN, RELEASE_OF, call, checkOptions, endGrant } = require('./operations')
+const { OWN, call, checkOptions, endGrant, isGrant, kindWithRelease, referenceOf } = require('./operations')
 const { nameOf } = require('./reporter')
 const {
   asyncDispose, exchange, getCore, holding, interrupt, limitHold, reference, runBlock, setDeadline, surrender
 } = require('./symbols')
 const { after, now, waitFor } = require('./time')
 
-// `lock.remaining` is called if an acquisition took more than one in so many of the maximum hold time.
+// `remaining` is read again if an acquisition took more than one in so many of it.
 const HOLD_REFRESH_SHARE = 20
 const FAILURE_LENGTH_MAX = 1024 // the queue keeps no more
 
@@ -37,11 +38,30 @@ function checkLimits (limits) {
   return checkOptions(limits)
 }
 
+function notGrantError (name, value) {
+  if (!isGrant(value)) {
+    return createError('bad_params', `the result of ${name} is not a grant (a path and a token): use call() for other functions`)
+  }
+  return createError('bad_params', `${name} does not declare a grant, so this client cannot release ${value.path} before its ` +
+    'session ends: add `grant = {}` to the function\'s declaration, or name its `release` function')
+}
+
+/** The result of `call` does not show when its time limit began. */
+function kindOfAdopted (result, release) {
+  const kind = isGrant(result) && kindWithRelease(kindOf('', release), result)
+  if (!kind) throw notGrantError('the function', result)
+  if (typeof result.remaining === 'number' && !kind.isClaim) {
+    throw createError('bad_params', `the grant ${result.path} has a time limit: get it with client.acquire instead of call`)
+  }
+  return kind
+}
+
 class Grant {
   #client
   #core
   #holding
-  #releaseFunction
+  #kind
+  #result
   #deadline = Infinity // of the maximum hold time, or of a claim's lease
   #ending = null
   #mayRemain = false // on the servers, although the holding is over
@@ -51,33 +71,38 @@ class Grant {
 
   /**
    * @param {import('./client').Client} client
-   * @param {{ path: string, token: number, paths?: string[] }} grant the result of a recipe function
-   * @param {string} releaseFunction
+   * @param {any} result of a recipe function
+   * @param {string | ReturnType<typeof kindOf>} [kind] an application passes the name of the release function
    */
-  constructor (client, { path, token, paths }, releaseFunction) {
+  constructor (client, result, kind = '') {
     this.#client = client
     this.#core = client[getCore]()
+    this.#kind = typeof kind === 'string' ? kindOfAdopted(result, kind) : kind
+    this.#result = result
     const { prefix, reporter } = this.#core
+    const { path, token, paths } = referenceOf(result)
     this.path = prefix.strip(path)
     this.token = token
-    this.#releaseFunction = releaseFunction
-    if (paths && releaseFunction === 'lock.release') this.paths = paths.map(each => prefix.strip(each))
-    this.#holding = this.#core.holdings.add(this.paths ? paths : [path], token)
+    if (paths) this.paths = paths.map(each => prefix.strip(each))
+    this.#holding = this.#core.holdings.add(path, paths ?? [path], token)
     if (reporter) this.#holding.origin = reporter.begin('', this.path)
-    this.#holding.isShared = releaseFunction === 'registry.leave'
-    this.#mayRemain = Boolean(this.paths) // after the loss of one of several locks, the others are still held
-    if (this.#isClaim) this.#holding.giveBack = () => this.#callToEnd(releaseFunction, true).catch(() => {})
+    this.#holding.isShared = this.#kind.isShared
+    this.#mayRemain = Boolean(paths) // after the loss of one of several locks, the others are still held
+    if (this.#isClaim) this.#holding.giveBack = () => this.#callToEnd(this.#kind.release, true).catch(() => {})
   }
 
-  get #isClaim () { return this.#releaseFunction === 'queue.give_back' }
+  get #isClaim () { return this.#kind.isClaim }
 
   /** Starts the local deadline. `remaining` counts from `sent`, so after a wait it is read again. */
-  async [limitHold] (remaining, sent, signal) {
-    if (now() - sent > remaining / HOLD_REFRESH_SHARE) {
+  async [limitHold] (name, sent, signal) {
+    let { remaining } = this.#result
+    const reader = this.#kind.remaining || (this.#result.release && `${name}._remaining`)
+    if (reader && now() - sent > remaining / HOLD_REFRESH_SHARE) {
+      const args = { path: this.#holding.path, token: this.token }
       sent = now()
-      remaining = (await call(this.#core, 'lock.remaining', this[reference](), { timeout: remaining, signal }, OWN)).remaining
+      remaining = (await call(this.#core, reader, args, { timeout: remaining, signal }, { ...OWN, neverWaits: true })).remaining
     }
-    this[setDeadline](sent + remaining)
+    if (typeof remaining === 'number') this[setDeadline](sent + remaining)
   }
 
   [setDeadline] (deadline) {
@@ -100,6 +125,7 @@ class Grant {
   }
 
   get client () { return this.#client }
+  get result () { return this.#result }
   get signal () { return this.#holding.signal }
 
   /** Redlock passes a signal where this package passes a grant. */
@@ -124,7 +150,7 @@ class Grant {
 
   async release (limits) {
     const { timeout, signal } = checkLimits(limits)
-    await waitFor(this[surrender](this.#releaseFunction), { timeout, signal })
+    await waitFor(this[surrender](this.#kind.release), { timeout, signal })
   }
 
   async use (work) {
@@ -250,7 +276,7 @@ class Grant {
     this.#ending = new Promise(resolve => { send = resolve })
     this.#core.holdings.end(this.#holding, null)
     if (this.#blocks === 0) this.#core.holdings.blocks.leave(this.#holding)
-    if (needsCall && isLost && this.#isClaim) this.#callToEnd(this.#releaseFunction, unused).catch(() => {})
+    if (needsCall && isLost && this.#isClaim) this.#callToEnd(this.#kind.release, unused).catch(() => {})
     send(needsCall && !(isLost && this.#isClaim) && this.#callToEnd(name, unused))
     return this.#ending
   }
@@ -260,7 +286,7 @@ class Grant {
     const args = { ...this[reference](), ...(unused ? { unused } : this.#failure && { error: this.#failure }) }
     try {
       if (!session || session.isOver) return false
-      if (await endGrant(this.#core, name, args)) return true
+      if (await endGrant(this.#core, this.#kind, name, args)) return true
       this.#core.holdings.lose(this.#holding, deletedError(this.path))
     } catch (error) {
       if (error.code === 'session_expired' || error.code === 'closed') this.#core.holdings.lose(this.#holding, error)
@@ -278,30 +304,33 @@ class Grant {
 }
 
 /**
- * Calls a function that returns a grant. Returns null if a `try` has failed.
- * @param {new (client: any, value: any, release: string) => Grant} GrantClass
- * @param {() => void} [late] is called before a result that arrives too late is given back
- * @param {Grant} [converted] the grant that the call replaces
+ * Calls a function that returns a grant. Every grant is acquired here. Returns null if a `try` has failed.
+ * `late` is called before a result that arrives too late is given back, and the call replaces the grant `converted`.
+ * @param {{ Class?: typeof Grant, release?: string, late?: () => void, converted?: Grant }} how
+ * @returns {Promise<any>}
  */
-async function acquire (client, name, args, options, GrantClass = Grant, late = undefined, converted = undefined) {
+async function acquire (client, name, args, options, how = {}) {
+  const { Class = Grant, release = '', late, converted } = how
   const core = client[getCore]()
   // An acquisition has no implicit guard, because a block's task may wait for the block's own lock.
   if (options?.guard !== UNGUARDED) enclosingGrants(core)
-  const sent = now()
-  const origin = core.reporter?.begin(name, converted?.[holding].origin.path ?? core.prefix.strip(args.path ?? args.paths?.[0]))
-  let remaining
+  const [sent, kind] = [now(), kindOf(name, release)]
+  const origin = core.reporter?.begin(name, converted?.[holding].origin.path ?? core.prefix.strip(args?.path ?? args?.paths?.[0]))
   const convert = value => {
-    remaining = value?.remaining
-    const granted = value ? new GrantClass(client, value, RELEASE_OF.get(name)) : null
-    if (origin && granted) granted[holding].origin = origin.next()
+    if (value === null || value === undefined) return null
+    const complete = isGrant(value) && kindWithRelease(kind, value)
+    if (!complete) return Promise.reject(notGrantError(name, value))
+    const granted = new Class(client, value, complete)
+    if (origin) granted[holding].origin = origin.next()
     return granted
   }
-  const outcome = call(core, name, args, options, { convert, late, ...OWN })
+  const outcome = call(core, name, args, options, { kind, convert, late, ...OWN })
   if (origin) outcome.then(granted => origin.waited(granted ? 'acquired' : 'taken'), error => origin.waited(nameOf(error)))
   const grant = await outcome
+  if (!grant) return null
   try {
-    if (remaining !== undefined) await grant[limitHold](remaining, sent, options?.signal)
-    if (grant && !grant.held) throw grant.loss ?? grant.signal.reason
+    if (typeof grant.result.remaining === 'number' && !kind.isClaim) await grant[limitHold](name, sent, options?.signal)
+    if (!grant.held) throw grant.loss ?? grant.signal.reason
   } catch (error) {
     grant.release().catch(() => {})
     throw error
@@ -309,4 +338,20 @@ async function acquire (client, name, args, options, GrantClass = Grant, late = 
   return grant
 }
 
-module.exports = { Grant, acquire, checkLimits, checkWork, describeFailure, lostError }
+/** The application's own call of any function. */
+async function acquireAny (client, name, args, allOptions) {
+  const { try: isTry, release = '', ...options } = checkOptions(allOptions)
+  if (typeof release !== 'string') throw createError('bad_params', 'the option `release` must be the name of a recipe function')
+  const grant = await acquire(client, name, client[getCore]().prefix.checked(isTry ? withTry(args) : args), options, { release })
+  if (!grant && !isTry) throw createError('timeout', `the recipe function ${name} returned without a grant`)
+  return grant
+}
+
+function withTry (args) {
+  if (args instanceof Map) return new Map([...args, ['try', true]])
+  const fields = args?.toJSON?.() ?? args ?? {}
+  if (typeof fields !== 'object' || Array.isArray(fields)) throw createError('bad_params', 'the arguments must be an object')
+  return { ...fields, try: true }
+}
+
+module.exports = { Grant, acquire, acquireAny, checkLimits, checkWork, describeFailure, lostError }

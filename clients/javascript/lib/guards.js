@@ -7,29 +7,24 @@
 const { AsyncLocalStorage } = require('./node').async_hooks
 const { createError } = require('./errors')
 const { getCore, holding, reference } = require('./symbols')
-const { after } = require('./time')
 
 /** As a `guard`, this exempts a write from the guards of the enclosing blocks. */
 const UNGUARDED = Symbol.for('tidelock.unguarded')
 const IMPOSSIBLE_TOKEN = 2n ** 63n - 1n
-const IDLE_MS = 1000
 const NONE = []
 
 /** @type {import('node:async_hooks').AsyncLocalStorage<Fence[]>} */
 const storage = new AsyncLocalStorage()
 const fences = () => storage.getStore() ?? NONE
 let effective = 0 // the fences that guard writes, or may have to fail them
-let isIdleCheckDue = false
 
-/** Before Node.js 24, an enabled storage slows down every promise of the process. */
-function disableWhenIdle () {
-  if (effective > 0 || isIdleCheckDue) return
-  isIdleCheckDue = true
-  after(IDLE_MS, () => {
-    isIdleCheckDue = false
-    if (effective === 0) storage.disable()
-  })
+/** Before Node.js 24, an enabled storage slows down every promise of the process. The next block enables it again. */
+function retireFence () {
+  if (--effective === 0) storage.disable()
 }
+
+/** The fence of a lost grant stays effective for as long as a task of its block can reach it. */
+const lostFences = new FinalizationRegistry(retireFence)
 
 /** Makes a grant guard the writes of one block. */
 class Fence {
@@ -58,9 +53,8 @@ class Fence {
 
   /** The release has shown whether the grant was lost. A closed client fails its writes by itself. */
   settle () {
-    if (this.grant.loss && this.grant.loss.code !== 'closed') return
-    effective--
-    disableWhenIdle()
+    if (this.grant.loss && this.grant.loss.code !== 'closed') lostFences.register(this, undefined)
+    else retireFence()
   }
 }
 

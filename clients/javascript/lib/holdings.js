@@ -34,10 +34,10 @@ class Holding {
   origin = null
   #controller = null // created on demand, because aborting is expensive
 
-  constructor (session, paths, token) {
+  constructor (session, path, paths, token) {
     this.session = session
     this.paths = paths
-    this.path = paths[0]
+    this.path = path
     this.token = token
   }
 
@@ -81,16 +81,16 @@ class Holdings {
 
   has (path, token) { return this.#byNode.has(`${token}${path}`) }
 
-  add (paths, token) {
+  add (path, paths, token) {
     const { session, isClosed } = this.#core
-    const holding = new Holding(session, paths, token)
+    const holding = new Holding(session, path, paths, token)
     if (isClosed || !session) {
       holding.end(this.#core.writeError ?? createError('session_expired', 'the session has ended'))
       return holding
     }
     this.#all.add(holding)
-    for (const path of paths) {
-      this.#byNode.set(`${token}${path}`, (this.#byNode.get(`${token}${path}`) ?? new Set()).add(holding))
+    for (const each of paths) {
+      this.#byNode.set(`${token}${each}`, (this.#byNode.get(`${token}${each}`) ?? new Set()).add(holding))
     }
     if (this.#unchecked.push(holding) === 1) after(CHECK_DELAY_MS, () => this.#checkNew())
     return holding

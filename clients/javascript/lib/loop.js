@@ -1,4 +1,4 @@
-/** The state and the backoff of leader loops, registrations, followers and mirrors. */
+/** The state and the backoff of a loop, such as a leader loop, a registration or a follower. */
 'use strict'
 
 const { TidelockError } = require('./errors')
@@ -18,10 +18,10 @@ class Loop {
   #activeSince = Infinity
 
   /** @param {import('./core').Core} core */
-  constructor (core, kind, path) {
+  constructor (core, kind, path, isListed = true) {
     this.#core = core
     this.status = { kind, path: core.prefix.strip(path), state: 'waiting', error: '' }
-    core.loops.add(this)
+    if (isListed) core.loops.add(this)
   }
 
   end () { this.#core.loops.delete(this) }

@@ -2,6 +2,7 @@
 'use strict'
 
 const { types: { isAnyArrayBuffer, isDataView, isUint8Array } } = require('./node').util
+const { DECLARED, describeCall, kindOf } = require('./built-ins')
 const { encodeBody, encodeWrite } = require('./encode')
 const { createError, isRetryable } = require('./errors')
 const { guardsOf } = require('./guards')
@@ -15,24 +16,7 @@ const NO_LIMITS = { timeout: undefined, signal: undefined }
 /** Marks a call as the library's own, which no block guards. */
 const OWN = { isOwn: true }
 
-/** The built-in functions that return a grant, with the function that releases it. */
-const RELEASE_OF = new Map(Object.entries({
-  'election.campaign': 'election.resign',
-  'id.lease': 'id.release',
-  'lock.acquire': 'lock.release',
-  'lock.acquire_all': 'lock.release',
-  'queue.claim': 'queue.give_back',
-  'registry.join': 'registry.leave',
-  'rwlock.downgrade': 'rwlock.release',
-  'rwlock.read': 'rwlock.release',
-  'rwlock.upgrade': 'rwlock.release',
-  'rwlock.write': 'rwlock.release',
-  'semaphore.acquire': 'semaphore.release'
-}))
 const DURATIONS = new Set(['delay', 'healthTimeout', 'lease', 'maxHold'])
-const ONLY_DELETES = /\.(release|resign)$|^queue\.done$/ // these succeed even on a full disk
-const NEVER_WAITS = new RegExp('^(counter\\.(add|get|set)|config\\.(put|get)|id\\.next|lock\\.remaining|' +
-  'queue\\.(add|give_back|extend|retry|requeue|remove)|registry\\.(leave|heartbeat))$')
 
 function checkArguments (args) {
   if (!Array.isArray(args)) throw createError('bad_params', 'the arguments must be an array')
@@ -107,82 +91,94 @@ function write (core, method, args, allOptions) {
   return core.run(request, { timeout, signal })
 }
 
-/** Returns the function that reverses a call whose caller has left. */
-function undoOf (core, name, args, release) {
-  if (name === 'queue.take') {
-    const { path } = args ?? {}
-    return ({ value: taken }) => taken &&
-      cleanUp(endGrant(core, 'queue.add', { path, value: taken.value, priority: parseInt(taken.item, 10) }))
-  }
-  // A claim that the application never saw costs no attempt.
-  const argsOf = grant => release === 'queue.give_back' ? { path: grant.path, token: grant.token, unused: true } : grant
-  return release && (({ value: grant }) => grant && cleanUp(endGrant(core, release, argsOf(grant))))
+const isGrant = value => typeof value?.path === 'string' && ['number', 'bigint'].includes(typeof value.token)
+
+/** The server names the release function in the result of a declared grant. Returns undefined if there is none. */
+function kindWithRelease (kind, value) {
+  if (kind?.release) return kind
+  return typeof value.release === 'string' ? { ...(kind ?? DECLARED), release: value.release } : undefined
+}
+
+/** What identifies a grant to its recipe. An undeclared function may use the field `paths` for something else. */
+const referenceOf = ({ path, token, paths }) =>
+  Array.isArray(paths) && paths.includes(path) ? { path, token, paths } : { path, token }
+
+/** Gives back a grant that the application never saw. Such a claim costs no attempt. */
+function giveBack (core, knownKind, value) {
+  const kind = isGrant(value) && kindWithRelease(knownKind, value)
+  if (kind) cleanUp(endGrant(core, kind, kind.release, { ...referenceOf(value), unused: kind.isClaim || undefined }))
 }
 
 /** The joins of a session share one membership, which an abandoned join may remove only if no other join has it. */
-function trackJoin (core, request, { path, id }) {
-  const member = request.member = `${path}/members/${id}`
-  request.undo = ({ value }) => value.token === value.version && core.orphans.set(member, { ...value, session: request.session })
+function trackJoin (core, request, kind) {
+  const { member } = request
+  request.undo = ({ value }) => value.token === value.version && core.orphans.set(member, { value, session: request.session })
   request.finished = () => {
     const orphan = core.orphans.get(member)
     if (!orphan || core.dispatcher.filter(other => other.member === member).length > 0) return
     core.orphans.delete(member)
-    if (orphan.session === core.session) cleanUp(endGrant(core, 'registry.leave', { path: orphan.path, token: orphan.token }))
+    if (orphan.session === core.session) giveBack(core, kind, orphan.value)
   }
 }
 
-function waitKeyOf (name, args, body) {
-  if (args?.try || name === 'registry.join') return undefined
-  if (RELEASE_OF.has(name)) return `${name} ${Boolean(args?.reentrant)} ${args?.path ?? JSON.stringify(args?.paths)}`
-  return body.length <= WAIT_KEY_BYTES_MAX ? body.toString('latin1') : undefined
-}
-
 /**
- * Calls a recipe function, and returns its value. `release` names the function that gets a late result, and
+ * Calls a recipe function, and returns its value. `back` names the function that gets a late result, and
  * `convert` processes the value before any later message is handled.
- * @param {{ release?: string, convert?: (value: any) => any, late?: () => void, isCleanup?: boolean, isOwn?: boolean }} how
+ * @param {{ back?: string, kind?: typeof DECLARED, convert?: (value: any) => any, late?: () => void, isCleanup?: boolean,
+ *   isOwn?: boolean, isRelease?: boolean, neverWaits?: boolean }} how
  */
 async function call (core, name, args, allOptions, how = {}) {
-  const { release = RELEASE_OF.get(name), convert = value => value, late, isCleanup = false, isOwn = isCleanup } = how
   if (typeof name !== 'string') throw createError('bad_params', 'the name of the recipe function must be a string')
+  const known = describeCall(name, args)
+  const { back, kind = back ? kindOf(name, back) : known.kind, convert, late, isCleanup = false, isOwn = isCleanup } = how
   const { wait, timeout, signal, ...options } = checkOptions(allOptions)
   const waitMs = duration('wait', wait ?? (options.timeout_ms || undefined))
   const timeoutMs = duration('timeout', timeout)
   const request = createWrite(core, 'call', [name, args], options, isOwn)
   request.waitUntil = now() + Math.min(waitMs, timeoutMs)
-  request.insists = ONLY_DELETES.test(name)
-  request.patient = name === 'election.campaign'
-  request.acquires = Boolean(release)
-  request.mayWait = !request.insists && !NEVER_WAITS.test(name)
-  request.waitKey = request.mayWait ? waitKeyOf(name, args, request.body) : undefined
-  request.isCleanup = isCleanup
-  const undo = undoOf(core, name, args, release)
-  request.undo = result => {
-    if (result.value) late?.()
-    if (undo) undo(result)
+  request.insists = how.isRelease || known.isRelease
+  request.patient = Boolean(kind?.isPatient)
+  request.acquires = Boolean(kind)
+  request.mayWait = !request.insists && !how.neverWaits && !known.neverWaits
+  if (request.mayWait && !args?.try && !known.member) {
+    request.waitKey = known.waitKey ?? (request.body.length <= WAIT_KEY_BYTES_MAX ? request.body.toString('latin1') : undefined)
   }
-  if (name === 'registry.join') trackJoin(core, request, { ...args })
+  request.isCleanup = isCleanup
+  request.undo = ({ value }) => {
+    if (!value) return
+    late?.()
+    if (back) cleanUp(endGrant(core, kind, back, kind.isClaim ? { ...referenceOf(value), unused: true } : value))
+    else if (known.reversal) cleanUp(cleanUpWith(core, known.reversal(value)))
+    else giveBack(core, kind, value)
+  }
+  request.member = known.member
+  if (known.member) trackJoin(core, request, kind)
   const limit = (wait ?? undefined) === undefined && waitMs === Infinity ? timeout : Math.min(timeoutMs, waitMs + WAIT_GRACE_MS)
   return core.run(request, { timeout: limit, signal }, result => {
     core.orphans.delete(request.member)
-    return convert(result.value)
+    return convert ? convert(result.value) : result.value
   })
 }
 
-/** Ends a grant with a recipe function. Returns false if the grant no longer existed. */
-function endGrant (core, name, grant) {
-  const release = callToEnd(core, name, grant).finally(() => core.releases.delete(release))
+/** A closing client waits for this work before it ends its session. */
+function beforeClose (core, work) {
+  const release = work.finally(() => core.releases.delete(release))
   core.releases.add(release)
   return release
 }
 
-async function callToEnd (core, name, grant) {
+const cleanUpWith = (core, { name, args }) => beforeClose(core, call(core, name, args, undefined, { isCleanup: true }))
+
+/** Ends a grant with a recipe function. Resolves to false if the grant no longer existed. */
+const endGrant = (core, kind, name, grant) => beforeClose(core, callToEnd(core, kind, name, grant))
+
+async function callToEnd (core, kind, name, grant) {
   try {
-    const { released, resigned, returned, done, left } = await call(core, name, grant, undefined, { isCleanup: true }) ?? {}
-    return (released ?? resigned ?? returned ?? done ?? left) !== false
+    const result = await call(core, name, grant, undefined, { isCleanup: true, isRelease: !kind.isDeletable })
+    return result !== false && kind.outcomes.every(field => result?.[field] !== false)
   } catch (error) {
-    // Giving an item back and leaving a registry need disk space. The recipes treat a deleted node like a crash.
-    if (!isRetryable(error) || error.code === 'closed' || !grant.token) throw error
+    // The recipe treats a deleted node like a crash.
+    if (!kind.isDeletable || !isRetryable(error) || error.code === 'closed') throw error
     return deleteOwnNode(core, grant)
   }
 }
@@ -197,4 +193,7 @@ function withPrefix (send, core, method, args, options) {
   return core.prefix.around((full, fullOptions) => send(core, method, full, fullOptions), method, args, checkOptions(options))
 }
 
-module.exports = { OWN, RELEASE_OF, call, checkData, checkOptions, endGrant, query, read, splitOptions, withPrefix, write }
+module.exports = {
+  OWN, call, checkData, checkOptions, endGrant, isGrant, kindWithRelease, query, read, referenceOf, splitOptions, withPrefix,
+  write
+}

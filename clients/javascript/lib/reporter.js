@@ -4,20 +4,8 @@
 const { AsyncResource } = require('./node').async_hooks
 const { performance } = require('./node').perf_hooks
 const { nextTick } = require('./node').process
+const { kindOf } = require('./built-ins')
 const { TidelockError, createError } = require('./errors')
-
-const KINDS = new Map(Object.entries({
-  'election.campaign': 'election',
-  'lock.acquire': 'lock',
-  'lock.acquire_all': 'lock',
-  'queue.claim': 'claim',
-  'registry.join': 'member',
-  'rwlock.downgrade': 'read_lock',
-  'rwlock.read': 'read_lock',
-  'rwlock.upgrade': 'write_lock',
-  'rwlock.write': 'write_lock',
-  'semaphore.acquire': 'semaphore'
-}))
 
 /** Any other reason comes from the caller's signal. */
 const nameOf = error => error instanceof TidelockError ? error.code : error?.name === 'TimeoutError' ? 'timeout' : 'cancelled'
@@ -62,7 +50,7 @@ class Reporter {
   begin (name, path) {
     const scope = new AsyncResource('tidelock')
     const report = event => scope.runInAsyncScope(nextTick, null, this.#deliver, event)
-    return new Origin(report, KINDS.get(name) ?? 'custom', path ?? '')
+    return new Origin(report, kindOf(name).label, path ?? '')
   }
 
   observe (request, outcome) {

@@ -102,7 +102,7 @@ class Write extends Request {
   isCleanup = false
   /** Whether the application has given neither a guard nor the opt-out. */
   isBare = false
-  /** The node of a `registry.join`. */
+  /** The node of a shared grant. */
   member = undefined
   /** @type {(() => void) | undefined} Is called when no further response will arrive. */
   finished = undefined

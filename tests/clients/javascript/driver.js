@@ -122,6 +122,9 @@ const acquirers = {
     client.registry(path).join(o.id, { signal, timeout, data: given(o.data), healthTimeout: given(o.health_timeout_ms) })
 }
 
+const acquirerOf = name =>
+  acquirers[name] ?? ((_, o, limits) => client.acquire(name, o.args, { ...limits, release: given(o.release) }))
+
 // Each command gets its signal and its timeout as the first argument.
 const commands = {
   async connect (_, { servers, session_ms: session, timeout_ms: timeout, cluster, access, reopen, ...more }) {
@@ -154,6 +157,10 @@ const commands = {
   },
   work: ({ signal }, path, { concurrency, lease_ms: lease, retry_delay_ms: retryDelay }) =>
     client.queue(path).work(claim => new Body(Number(claim.data)).run(claim), { concurrency, lease, retryDelay, signal }),
+  partitions: ({ signal }, path, { count }) => client.runPartitions(path, count, partition => {
+    grants.set(`partition-${partition.number}`, partition)
+    return new Body(partition.number).run(partition)
+  }, { signal }),
   inside: (limits, id, name, ...args) => bodies.get(id).scope.runInAsyncScope(() => commands[name](limits, ...args)),
   tell: (_, id, what) => bodies.get(id).tells.put(what),
   status: () => snakeCase(client.status()),
@@ -193,9 +200,10 @@ const commands = {
   lock: async (limits, path, wait) => keep(path, await client.lock(path, { ...limits, wait: given(wait) })),
   lead: async (limits, path, value, wait) => keep(path, await client.lead(path, value, { ...limits, wait: given(wait) })),
   acquire: async (limits, kind, path, o) =>
-    keep(o.as ?? path, await acquirers[kind](path, o, { ...limits, wait: given(o.wait_ms), try: given(o.try) })),
+    keep(o.as ?? path, await acquirerOf(kind)(path, o, { ...limits, wait: given(o.wait_ms), try: given(o.try) })),
   release: (_, key) => grants.get(key).release(),
   done: (_, key) => grants.get(key).done(),
+  field: (_, key, name) => grants.get(key).result[name],
   item: (_, key) => [grants.get(key).id, grants.get(key).attempts],
   extend: (_, key) => grants.get(key).extend(),
   retry: (_, key, delay, error) => grants.get(key).retry({ delay, error }),

@@ -97,6 +97,29 @@ test('`await using` fails if the claim has no decision', async () => {
   assert.equal(await queue.size(), 1)
 })
 
+test('the async context is tracked only while a block or a task of a lost block may write', async () => {
+  const program = `
+    const { AsyncLocalStorage } = require('node:async_hooks')
+    const { disable } = AsyncLocalStorage.prototype
+    let disabled = 0
+    AsyncLocalStorage.prototype.disable = function () { disabled++; disable.call(this) }
+    const collect = async () => { gc(); await new Promise(setImmediate) }
+    require('tidelock').connect({ servers: '${server.servers}', access: false }).then(async client => {
+      await client.withLock('/tracked', () => client.withLock('/tracked-inner', () => {}).then(() => console.log(disabled)))
+      console.log(disabled)
+      let resume, write
+      await client.withLock('/tracked', async lock => {
+        write = new Promise(resolve => { resume = resolve }).then(() => client.create('/untracked'))
+        await client.delete(lock.path)
+      }).catch(() => {})
+      await collect()
+      resume()
+      console.log(disabled, await write.catch(error => error.code))
+      await client.close()
+    })`
+  assert.equal((await execute('node', ['--expose-gc', '-e', program])).stdout, '0\n1\n1 guard_failed\n')
+})
+
 test('a block that never ends keeps its lock, but not the process', async () => {
   const program = `
     require('tidelock').connect({ servers: '"${server.servers}"', access: false, session: 60000 }).then(client =>

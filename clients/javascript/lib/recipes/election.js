@@ -17,7 +17,7 @@ class Term extends Grant {
 
 async function lead (client, path, value, allOptions) {
   const [args, options] = splitOptions({ path: client.fullPath(path), value }, allOptions, ['try'])
-  return acquire(client, 'election.campaign', args, options, Term)
+  return acquire(client, 'election.campaign', args, options, { Class: Term })
 }
 
 /** Campaigns until it has a term, through expired sessions and outages. */

@@ -8,11 +8,11 @@ const { checkOptions, splitOptions } = require('../operations')
 const { exchange, getCore, holding, reference } = require('../symbols')
 
 /** Exchanges a grant of a read-write lock for one of the other mode. */
-async function convert (grant, name, allOptions, GrantClass, names) {
+async function convert (grant, name, allOptions, Class, names) {
   const { client, path } = grant
   if (!grant.held) throw grant.loss ?? releasedError(path)
   const [args, options] = splitOptions(grant[reference](), allOptions, names)
-  return grant[exchange](late => acquire(client, name, args, options, GrantClass, late, grant))
+  return grant[exchange](late => acquire(client, name, args, options, { Class, late, converted: grant }))
 }
 
 class ReadLock extends Grant {
@@ -23,9 +23,9 @@ class WriteLock extends Grant {
   downgrade (options) { return convert(this, 'rwlock.downgrade', options, ReadLock, []) }
 }
 
-const acquirer = (name, names, GrantClass) => async (client, path, allOptions) => {
+const acquirer = (name, names, Class) => async (client, path, allOptions) => {
   const [args, options] = splitOptions({ path: client.fullPath(path) }, allOptions, names)
-  return acquire(client, name, args, options, GrantClass)
+  return acquire(client, name, args, options, { Class })
 }
 
 const limitedAcquirer = (name, key, names) => async (client, where, allOptions) => {

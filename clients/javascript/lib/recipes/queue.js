@@ -18,8 +18,8 @@ class Claim extends Grant {
   #done = null
   #lease = Infinity
 
-  constructor (client, claimed, releaseFunction) {
-    super(client, claimed, releaseFunction)
+  constructor (client, claimed, kind) {
+    super(client, claimed, kind)
     this.item = claimed.item
     this.id = claimed.id === undefined ? null : String(claimed.id)
     this.attempts = claimed.attempts ?? 0
@@ -132,11 +132,10 @@ class Queue {
     return (await call(this.#client[getCore](), 'queue.remove', { path: this.#fullPath, id }, options)).removed
   }
 
-  /** @returns {Promise<any>} */
   async claim (allOptions) {
     const [args, options] = splitOptions({ path: this.#fullPath }, allOptions, ['try', 'lease'])
     const sent = now()
-    const claim = /** @type {Claim} */ (await acquire(this.#client, 'queue.claim', args, options, Claim))
+    const claim = await acquire(this.#client, 'queue.claim', args, options, { Class: Claim })
     const lease = Number(args.lease)
     if (claim && lease) claim[startLease](lease, now() - sent > lease / LEASE_WAIT_SHARE ? now() : sent)
     return claim

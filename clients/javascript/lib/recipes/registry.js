@@ -39,7 +39,7 @@ class Registry {
     const names = ['data', 'state', 'takeOver', 'healthTimeout']
     const [{ takeOver, healthTimeout, ...args }, options] = splitOptions({ path: this.#fullPath, id }, allOptions, names)
     const member = { ...args, take_over: takeOver, health_timeout: healthTimeout }
-    return acquire(this.#client, 'registry.join', member, options, Membership)
+    return acquire(this.#client, 'registry.join', member, options, { Class: Membership })
   }
 
   register (id, options) { return new Registration(this.#client, this, id, options) }
