@@ -46,6 +46,10 @@ PIPELINED = {  # operation: language, API in the load program, title
             ("python", "async_set", "Python, `AsyncClient.set`"),
             ("python", "start_set", "Python, `Client.start_write`")],
 }
+GUARDED = [("go", "set", "Go"), ("java", "set", "Java"), ("javascript", "set", "JavaScript"),
+           ("python", "async_set", "Python, `AsyncClient`")]
+# Suffixes of the API: no block, the guard of a lock without a block, and that lock's block.
+GUARDS = ("", "_explicit", "_implicit")
 RIVALS = {"java": "Curator", "python": "kazoo"}
 CLIENTS = 4
 LOCK_LOADS = {"1 client": ["/locks/alone"],
@@ -200,6 +204,25 @@ def compare_pipelined(operation: str, loads: Dict[str, Load]) -> None:
         print_row(row[2], rate(samples), ratio(samples, reference), cpu(samples))
 
 
+def compare_guards(loads: Dict[str, Load]) -> None:
+    """Each round starts with another form, so that each of them also follows a block."""
+    measure_c("set")
+    print_line()
+    print_row("`set` with guards", "Outside a block, per second", "Explicit, relative to outside",
+              "Automatic, relative to explicit", "Client CPU (µs): outside, explicit, automatic")
+    print_line("|---|--:|--:|--:|--:|")
+    for language, api, title in [row for row in GUARDED if row[0] in loads]:
+        samples: Dict[str, List[Sample]] = {guard: [] for guard in GUARDS}
+        for guard in GUARDS:
+            loads[language].measure(api + guard, WARMUP_S[language] / 2)
+        for number in range(options.rounds):
+            for guard in (GUARDS * 2)[number % len(GUARDS):][:len(GUARDS)]:
+                samples[guard].append(loads[language].measure(api + guard, 1))
+        outside, explicit, automatic = samples.values()
+        print_row(title, rate(outside), ratio(explicit, outside), ratio(automatic, explicit),
+                  ", ".join(map(cpu, samples.values())))
+
+
 def warm_up_locks(load: Load, api: str, involves_cold_jvm: bool) -> None:
     for paths in LOCK_LOADS.values():
         cycles = load.measure(api, 1, paths).rate
@@ -236,6 +259,8 @@ def main() -> None:
         for operation in PIPELINED:
             if options.only in (None, operation):
                 compare_pipelined(operation, loads)
+        if options.only in (None, "guards"):
+            compare_guards(loads)
         if with_locks:
             compare_locks({language: loads[language] for language in RIVALS if language in loads})
     if options.update:
@@ -244,7 +269,7 @@ def main() -> None:
 
 parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
 parser.add_argument("languages", nargs="*", metavar="LANGUAGE", help=", ".join(WARMUP_S))
-parser.add_argument("--only", choices=(*PIPELINED, "locks"), help="print only this table")
+parser.add_argument("--only", choices=(*PIPELINED, "guards", "locks"), help="print only this table")
 parser.add_argument("--rounds", type=int, default=5, help="runs of one second for each figure")
 parser.add_argument("--programs", type=Path, default=BUILD / "bin", metavar="DIR",
                     help="the directory of tidelockd and tidelock")

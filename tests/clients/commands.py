@@ -10,6 +10,7 @@ import subprocess
 import threading
 from typing import Any, Dict, Iterator, List, Optional
 
+import copies
 from tidelock import make_folder, pack, same, unpack
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -59,6 +60,7 @@ class Driver:
         self.number, self.writing = 0, threading.Lock()
         self.responses: Dict[int, Any] = {}
         self.events: List[List[Any]] = []  # what the driver has reported without a command
+        self.uses_copies, self.path_prefix = False, ""  # see copies.py
         self.changed, self.exited = threading.Condition(), ""
         threading.Thread(target=self.read, daemon=True).start()
 
@@ -84,10 +86,15 @@ class Driver:
     def begin(self, name: str, *args: Any) -> int:
         """Sends a command without waiting for it, and returns its number."""
         assert self.process.stdin
+        if name == "connect":
+            self.path_prefix = args[0].get("prefix", "")
+        command = [name, *args]
+        if self.uses_copies:
+            command = copies.rewrite(command, self.path_prefix)
         with self.writing:
             self.number += 1
             try:
-                self.process.stdin.write(pack([self.number, name, *args]).hex() + "\n")
+                self.process.stdin.write(pack([self.number, *command]).hex() + "\n")
                 self.process.stdin.flush()
             except OSError:
                 raise AssertionError(self.exited or "the driver exited") from None

@@ -8,6 +8,8 @@ README.md). "python --blocking" selects the blocking client. All drivers run con
   --secured        use a cluster with TLS and `access = closed` for every rule
   --part WORD,...  for the following drivers, run only the modules of rules/ with these names and
                    the rules whose names contain one of the other words
+
+With TIDELOCK_TEST_COPIES=1, the plain grants come from copies of the built-in recipes.
 """
 import os
 import queue
@@ -19,6 +21,7 @@ import traceback
 from typing import Callable, List, Optional, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+import copies  # noqa: E402
 import rules  # noqa: E402,F401  (registers the rules)
 from commands import LANGUAGES, Driver, Failed, Skipped, run_script  # noqa: E402
 from context import RULES, Context  # noqa: E402
@@ -28,7 +31,8 @@ from tidelock import PATIENT, Closed, Refused, begin  # noqa: E402
 Rule = Callable[[Context], None]
 START_S = 120  # a runtime can take long to start on a busy machine
 PROCESSES = 2  # per driver, because many rules mostly wait for timers
-NOT_IN_C = ("rules.guards", "rules.workers")  # C has explicit guards, and no worker loop
+# C has explicit guards and no worker loop. Neither C nor Lua has a partitions loop.
+OMITTED = {"c": ("rules.guards", "rules.workers", "rules.partitions"), "lua": ("rules.partitions",)}
 
 
 class Report:
@@ -63,6 +67,7 @@ class Worker:
 
     def check(self, function: Rule) -> None:
         driver = self.driver = self.driver or Driver(self.command, self.name)
+        driver.uses_copies = copies.IS_ENABLED
         started, note, faults = time.monotonic(), "", []
         try:
             driver.result(driver.begin("tasks"), START_S, "the driver's first command")
@@ -106,7 +111,7 @@ def parse(args: List[str]) -> List[Tuple[str, List[Rule]]]:
             if not selected:
                 sys.exit("no rule matches --part " + ",".join(words))
         elif not arg.startswith("-"):
-            omitted = NOT_IN_C if arg == "c" else ()
+            omitted = OMITTED.get(arg, ())
             drivers.append((arg, [r for r in selected if r.__module__ not in omitted]))
         elif arg != "--secured":
             sys.exit(__doc__)
@@ -136,6 +141,8 @@ def main() -> None:
     begin(1200)
     cluster = (SecuredServers if "--secured" in sys.argv else Servers)(3, *PATIENT)
     cluster.add_echo_recipe()
+    if copies.IS_ENABLED:
+        cluster.add_copies()
     report = Report(sum(len(selected) for _, selected in drivers))
     threads = [thread for number, (driver, selected) in enumerate(drivers, 1)
                for thread in workers(number, driver, selected, cluster, report)]

@@ -38,6 +38,8 @@ class Context(contextlib.ExitStack):
     def use(self, cluster: Servers) -> None:
         """Switches to another cluster."""
         self.cluster = cluster
+        if self.driver.uses_copies:
+            cluster.add_copies()
         self.other: Session = cluster.root()
         self.callback(self.other.drop)
         self.other.write("create", self.path, None)

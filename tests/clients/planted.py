@@ -44,6 +44,9 @@ FENCE_KEPT = "a released grant still guards the tasks of its block", [7]
 INNERMOST_ONLY = "only the innermost block guards a write", [7]
 NULL_GUARD = "a null guard checks nothing", [7]
 NO_OPT_OUT = "the opt-out is ignored", [7]
+EXPIRY_HIDDEN = "a write without a guard ignores the grants of an expired session", [7]
+RELEASE_UNNOTICED = "an expired grant stops writes even after its release", [6]
+COPY_UNLIMITED = "only the built-in lock has a deadline", [2, 3]
 
 MUTANTS = [
     *[Mutant(library, *mistake, PYTHON + file, right, wrong)
@@ -62,6 +65,10 @@ MUTANTS = [
         (NULL_GUARD, "_guards.py", "if guard is UNGUARDED:", "if guard in (UNGUARDED, None):"),
         (NO_OPT_OUT, "_guards.py", "if guard is UNGUARDED:",
          "if guard is UNGUARDED and not enclosing(client):"),
+        (EXPIRY_HIDDEN, "_core/engine.py", "if self.options.awaits_releases:", "if False:"),
+        (RELEASE_UNNOTICED, "_core/grants.py", "self.unreleased.pop(hold, None)", "pass"),
+        (COPY_UNLIMITED, "_core/grants.py", "elif type(remaining) in",
+         "elif kind.remaining and type(remaining) in"),
         (FIRST_LOCK_ONLY, "_core/grants.py", "hold.paths:\n            connection.upkeep",
          "hold.paths[:1]:\n            connection.upkeep")]],
     Mutant("javascript", *NO_ENTRY_CHECK, JAVASCRIPT + "grant.js",
@@ -80,6 +87,9 @@ MUTANTS = [
         (NULL_GUARD, "guards.js", "= 'guard' in options", "= Boolean(options.guard)"),
         (NO_OPT_OUT, "guards.js", "options.guard === UNGUARDED",
          "options.guard === UNGUARDED && enclosingGrants(core)"),
+        (EXPIRY_HIDDEN, "holdings.js", "if (!holding.isScoped)", "if (false)"),
+        (RELEASE_UNNOTICED, "grant.js", "this.#core.holdings.unreleased.delete(this.#holding)", ""),
+        (COPY_UNLIMITED, "grant.js", "&& !kind.isClaim) await", "&& kind.remaining) await"),
         (FIRST_LOCK_ONLY, "holdings.js", "holding.paths) {\n      link.insist",
          "holding.paths.slice(0, 1)) {\n      link.insist")]],
     Mutant("go", *NO_ENTRY_CHECK, GO + "block.go", "if !g.held() {", "if g.err != nil {"),

@@ -12,13 +12,15 @@ import threading
 import time
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
+import copies
 from tidelock import Incomplete, pack, unpack, wait_for
 
 CODES = {"lagged": -21, "no_quorum": -30, "busy": -31, "stopping": -33,
          "unknown_method": -40, "bad_params": -41, "disk_full": -62, "bad_key": -73}
 CAUSE = "the proxy rejects this request"
 # The proxy turns off the default lock delay of these functions, which the tests would wait for.
-WITH_LOCK_DELAY = ("election.campaign", "rwlock.read", "rwlock.write", "semaphore.acquire")
+WITH_LOCK_DELAY = ("election.campaign", "rwlock.read", "rwlock.write", "semaphore.acquire",
+                   "partitions.acquire")
 OWN_MSGID = 0xffffffff
 SLICE_BYTES = 2048  # on a slow link
 UNKNOWN = {"since": 2, "why": ["later", None]}  # a value that no client knows
@@ -138,6 +140,7 @@ class Proxy:
         self.latency: Dict[str, float] = {}  # seconds that requests to each server take
         self.delayed: Set[str] = set()  # "requests", "responses"
         self.rates: Dict[str, int] = {}  # bytes per second of each connection, by direction
+        self.without_lock_delay: Tuple[str, ...] = WITH_LOCK_DELAY
         self.holding = False  # see hold_responses()
         self.down, self.refused = False, 0
         self.connections: List[Connection] = []
@@ -339,7 +342,8 @@ class Connection:
             self.lost = request
         if request.method == "session.open" and self.proxy.client_session_ms:
             message = message[:3] + [[dict(request.options, timeout_ms=60000)]]
-        if request.method == "call" and message[3][0] in WITH_LOCK_DELAY:
+        if request.method == "call" \
+                and copies.original(str(message[3][0])) in self.proxy.without_lock_delay:
             function, args, *rest = message[3]
             message = message[:3] + [[function, {"delay": 0, **args}, *rest]]
         if request.method == "hello" and self.proxy.cluster:

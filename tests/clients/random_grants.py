@@ -2,7 +2,8 @@
 libraries, judges them by the ten rules of clients/README.md, and prints TAP.
 
 A LIBRARY is c, lua, python, 'python --blocking', javascript, go or java. LIBRARY=COMMAND starts
-another driver for it. SEED sets the first seed; each sequence has its own.
+another driver for it. SEED sets the first seed; each sequence has its own. Odd seeds use copies
+of the built-in recipes, or all seeds with TIDELOCK_TEST_COPIES=1.
 """
 import argparse
 import collections
@@ -15,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Dict, Iterator, List, Optional, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+import copies  # noqa: E402
 from commands import Driver, Skipped, run_script  # noqa: E402
 from lifecycle import sequences  # noqa: E402
 from lifecycle.model import Violation  # noqa: E402
@@ -64,7 +66,8 @@ class Library:
         for seed in seeds:
             if self.failures and not options.keep_going or time.monotonic() > options.deadline:
                 break
-            steps = sequences.parse(options.steps) if options.steps else sequences.generate(seed)
+            steps = sequences.parse(options.steps) if options.steps \
+                else sequences.generate(seed, copies.IS_ENABLED or seed % 2 == 1)
             violation = runner.run(steps, options.patience)
             with self.lock:
                 self.count += 1
@@ -124,6 +127,7 @@ def main() -> int:
     failed = False
     for number, argument in enumerate(options.libraries, 1):
         with Servers(1) as cluster:
+            cluster.add_copies()
             try:
                 library = Library(argument, cluster, options)
             except Skipped as reason:

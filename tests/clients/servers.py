@@ -5,6 +5,7 @@ import ssl
 import subprocess
 from typing import List, Optional, Tuple
 
+import copies
 from tidelock import (TIDELOCK, TIDELOCKD, Closed, Connection, Refused, Server, Session, free_port,
                       make_folder, wait_for)
 
@@ -75,6 +76,7 @@ class Servers(Files):
         self.members = ",".join("%d=%s" % peer for peer in enumerate(peers, 1))
         self.sockets = ["unix:" + self.path("%d/admin.sock" % i) for i in range(count)]
         self.processes = [self.launch(i) for i in range(count)]
+        self.has_copies = False
         self.leader()
 
     def __enter__(self):
@@ -121,6 +123,12 @@ class Servers(Files):
 
     def add_echo_recipe(self) -> None:
         self.cli("recipe", "put", self.write("echo.lua", ECHO.encode()))
+
+    def add_copies(self) -> None:
+        if not self.has_copies:
+            self.has_copies, root = True, self.root()
+            copies.store(root)
+            root.drop()
 
 
 class SecuredServers(Servers):

@@ -21,10 +21,20 @@ async function measure (operation, seconds) {
 
 async function main () {
   const client = await connect()
-  const operations = { set: key => client.set(key, VALUE), get: key => client.get(key) }
+  const set = seconds => measure(key => client.set(key, VALUE), seconds)
+  const apis = {
+    get: seconds => measure(key => client.get(key), seconds),
+    set,
+    async set_explicit (seconds) {
+      const guard = await client.lock('/bench/guard')
+      await measure(key => client.set(key, VALUE, { guard }), seconds)
+      await guard.release()
+    },
+    set_implicit: seconds => client.withLock('/bench/guard', () => set(seconds))
+  }
   for await (const line of createInterface({ input: process.stdin })) {
     const [api, seconds] = line.split(' ')
-    await measure(operations[api], Number(seconds))
+    await apis[api](Number(seconds))
   }
   await client.close()
 }

@@ -31,6 +31,7 @@ class Grant:
     session: int
     finished: bool = False  # the application has begun to give it back
     known_over: bool = False  # the client has shown that it knows of its end
+    entered: bool = False  # the application has tried to start a block under it
     overdue: bool = False  # the client has signalled the end of its time limit
 
 
@@ -56,6 +57,7 @@ class Body:
 @dataclass
 class Model:
     impatient: bool = False  # the client's timeout is so short that any call may time out
+    awaits_releases: bool = False  # the client reopens its session in the default way
     refusing: bool = False  # the proxy has rejected sessions or keys
     closing_since: Optional[float] = None
     closed: bool = False  # the client has shown that it is closing
@@ -127,6 +129,23 @@ class Model:
                 grant.kind)
         require(not error or self.may_be_lost(grant) or grant.finished or self.excuses(error), 7,
                 "a write failed with the guard of a held grant", error)
+
+    def expired_grants(self) -> List[Grant]:
+        """Those that may stop a write without a guard, until the application releases them."""
+        return [grant for kind, grant in self.grants.items()
+                if self.awaits_releases and grant.session in self.ended_sessions
+                and kind != "loop" and not grant.finished]
+
+    def unreleased_grants(self) -> List[Grant]:
+        """Those that must stop it. The others may have a block, or may have been lost earlier."""
+        return [grant for grant in self.expired_grants() if not grant.entered
+                and not grant.kind.startswith("timed") and not self.deleted & set(grant.nodes)]
+
+    def bare_write_ended(self, unreleased_before: List[Grant], error: str) -> None:
+        kinds = [grant.kind for grant in self.unreleased_grants() if grant in unreleased_before]
+        require(error or not kinds, 7,
+                "a write without a guard succeeded before an expired grant was released", kinds)
+        require(not error or self.excuses(error), 7, "a write without a guard failed", error)
 
     def fences(self, bodies: List[Body]) -> bool:
         """Whether a write inside these bodies must fail."""

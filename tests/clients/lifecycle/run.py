@@ -8,6 +8,7 @@ import itertools
 import time
 from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 
+import copies
 from commands import Driver, Failed
 from context import HAS_OUTLIVING_TASKS, Context
 from servers import Servers
@@ -54,6 +55,8 @@ class Run(Context):
 
     def execute(self, steps: List[Step]) -> None:
         self.model.impatient = ("impatient",) in steps
+        self.model.awaits_releases = ("default_reopening",) in steps
+        self.driver.uses_copies = ("copies",) in steps
         self.open_client()
         for name, *args in steps:
             self.observe()
@@ -73,7 +76,7 @@ class Run(Context):
     def open_client(self) -> None:
         for remaining in reversed(range(50)):
             try:
-                return self.connect(reopen=True,
+                return self.connect(reopen=None if self.model.awaits_releases else True,
                                     timeout_ms=IMPATIENT_MS if self.model.impatient else 60000)
             except Failed as e:
                 if not (remaining and self.model.excuses(e.name)):
@@ -88,7 +91,7 @@ class Run(Context):
         """All grants in the servers' responses, with their nodes and their session."""
         found = {}
         for r in self.requests("call"):
-            value = r.result.get("value") if r.result and r.args[0] in ACQUIRING else None
+            value = r.result and copies.original(r.args[0]) in ACQUIRING and r.result.get("value")
             if value:
                 nodes = [(path, value["token"]) for path in value.get("paths") or [value["path"]]]
                 found[nodes[0]] = nodes, r.options["session"]
@@ -180,6 +183,12 @@ class Run(Context):
 
     def step_impatient(self) -> None:
         """execute() has already opened the client with a short timeout."""
+
+    def step_default_reopening(self) -> None:
+        """execute() has already opened the client without the option to reopen sessions."""
+
+    def step_copies(self) -> None:
+        """execute() has already replaced the built-in recipes."""
 
     def step_hold_responses(self) -> None:
         self.disturb()
@@ -301,7 +310,8 @@ class Run(Context):
         self.proxy.losing = ""  # a client cannot reconnect while its responses are held
         self.step_settle()
         grant = self.model.grants.get("read")
-        if self.language not in HAS_UPGRADE or not grant or grant.finished or grant.known_over:
+        if self.language not in HAS_UPGRADE or self.driver.uses_copies or not grant \
+                or grant.finished or grant.known_over:
             return
         self.step_hold_responses()
         number = self.send(lambda *_: None, "acquire", "upgrade", grant.key, {"as": "upgraded"})
@@ -337,6 +347,7 @@ class Run(Context):
         if not grant or kind == "loop" or kind in self.bodies or kind in self.entering \
                 or grant.finished and not grant.known_over:
             return
+        grant.entered = True
         number, was_over = next(_ids), grant.known_over or self.model.closed
         outer = self.writer(outer_kind) if self.language in HAS_OUTLIVING_TASKS else None
         inside = ("inside", outer.id) if outer else ()
@@ -401,6 +412,11 @@ class Run(Context):
             was_lost = self.model.is_lost(grant)
             self.pace(self.send(lambda error, _: self.model.write_ended(grant, was_lost, error),
                                 "set", self.path, b"", None, grant.key))
+
+    def step_write_bare(self) -> None:
+        unreleased = self.model.unreleased_grants()
+        self.pace(self.send(lambda error, _: self.model.bare_write_ended(unreleased, error),
+                            "set", self.path, b"", None, None))
 
     def writer(self, kind: str) -> Optional[Body]:
         """The body in which `inside` runs a command. A loop's next task replaces the last one."""
@@ -529,12 +545,27 @@ class Run(Context):
             if self.closed_calmly and is_prompt:  # otherwise it may have given up on the servers
                 self.eventually(self.nothing_is_left, 10, "a closed client kept a grant")
             return
-        self.eventually(lambda: not self.ask("set", self.path, b"", None, None)[0], 6,
-                        "the client did not recover")
+        self.await_recovery()
         for grant in list(self.model.grants.values()):
             if not grant.finished:
                 self.check_held(grant)
         self.eventually(self.nothing_is_left, 10, "a grant without a holder was not given back")
+
+    def await_recovery(self) -> None:
+        """An expired grant may stop writes without a guard, unless the library sees its block."""
+        def succeeds(*command: Any) -> bool:
+            return not self.ask(*command)[0]
+
+        if all(self.language != "c" and grant.kind in self.bodies
+               for grant in self.model.expired_grants()):
+            self.eventually(lambda: succeeds("set", self.path, b"", None, None), 6,
+                            "the client did not recover")
+            return
+        key = "probe-%d" % next(_ids)
+        self.eventually(lambda: succeeds("acquire", "read", self.at("probe"), {"as": key}), 6,
+                        "the client did not recover")
+        self.ask("release", key)
+        self.step_write_bare()
 
     def owed_commands(self) -> List[int]:
         """Those that do not wait for a running body."""

@@ -47,7 +47,7 @@ def use(rng: random.Random, kind: str) -> List[Step]:
                                [("release", kind), *block]])
 
 
-def generate(seed: int) -> List[Step]:
+def generate(seed: int, uses_copies: bool) -> List[Step]:
     rng = random.Random(seed)
     kinds = rng.choices(list(KINDS), list(KINDS.values()), k=rng.randint(1, 3))
     steps: List[Step] = [("impatient",)] if rng.random() < 0.06 else []
@@ -59,7 +59,23 @@ def generate(seed: int) -> List[Step]:
     if rng.random() < 0.5:
         context = rng.choices(["outside", "twice", "callback", "body"], [8, 3, 3, 1])[0]
         steps += [("close", context, rng.choice(kinds)), ("enter", rng.choice(kinds))]
-    return with_inner_writes(random.Random(-seed), steps)
+    rng = random.Random(-seed)
+    steps = with_inner_writes(rng, steps)
+    if rng.random() < 0.7:
+        steps = with_default_reopening(rng, steps)
+    return [("copies",)] * uses_copies + steps
+
+
+def with_default_reopening(rng: random.Random, steps: List[Step]) -> List[Step]:
+    """Adds writes without a guard. Some come between an expiry and the release of a grant."""
+    result: List[Step] = [("default_reopening",)]
+    for step in steps:
+        result.append(step)
+        if step[0] == "acquire" and rng.random() < 0.05:
+            result += [("end_session",), ("write_bare",), ("settle",), ("release", step[1])]
+        elif step[0] == "end_session" and rng.random() < 0.5:
+            result.append(("write_bare",))
+    return result
 
 
 def with_inner_writes(rng: random.Random, steps: List[Step]) -> List[Step]:

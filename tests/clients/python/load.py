@@ -31,6 +31,28 @@ def with_tasks(method, args, end):
     return asyncio.run(main())
 
 
+def with_lock(is_explicit, end):
+    async def work(client, options, first):
+        count = 0
+        while time.monotonic() < end:
+            await client.set(PATHS[(first + count) % KEYS], VALUE, **options)
+            count += 1
+        return count
+
+    async def run(client, **options):
+        return sum(await asyncio.gather(*(work(client, options, i * 16) for i in range(DEPTH))))
+
+    async def main():
+        async with tidelock.AsyncClient() as client:
+            lock = await client.lock("/bench/guard")
+            if is_explicit:
+                return await run(client, guard=lock)
+            async with lock:
+                return await run(client)
+
+    return asyncio.run(main())
+
+
 def with_async_batches(end):
     async def work(client, size):
         count = 0
@@ -90,6 +112,8 @@ def kazoo_lock(path):
 APIS = {
     "async_get": lambda end: with_tasks("get", (), end),
     "async_set": lambda end: with_tasks("set", (VALUE,), end),
+    "async_set_explicit": lambda end: with_lock(True, end),
+    "async_set_implicit": lambda end: with_lock(False, end),
     "async_get_many": with_async_batches,
     "get_many": with_batches,
     "start_get": lambda end: with_pending(lambda path: client.start_read("get", path), end),

@@ -77,3 +77,24 @@ def a_directory_of_recipes_is_stored_with_one_call(s: Context) -> None:
 
     (directory / "latch.lua").write_text("return { f = function() end }")
     assert "built-in" in s.driver.fails("refused", "put_recipes", str(directory)).text
+
+
+@rule
+def an_older_release_keeps_the_newer_recipes(s: Context) -> None:
+    """If the `multi` fails with the recipe code `replaced`, log `recipes_kept`, and succeed with no
+    changes. The extension of a file may be in capitals."""
+    directory = Path(s.enter_context(tempfile.TemporaryDirectory()))
+    name = s.path[1:].replace("-", "_")
+
+    def put(version: int) -> int:
+        source = "return { f = function() return %d end }" % version
+        (directory / (name + ".LUA")).write_text(source)
+        return s.driver.do("put_recipes", str(directory))
+
+    s.connect(log=True)
+    same([put(1), put(2), put(1)], [1, 1, 0], "the numbers of changed recipes")
+    s.expect_event("log", "recipes_kept")
+    same(s.other.insist("query", name + ".f", None)["value"], 2, "the stored version")
+    (directory / (name + "_new.lua")).write_text("return { f = function() end }")
+    error = s.driver.fails("refused", "put_recipes", str(directory))
+    assert "recipe put" in error.text, error.text

@@ -4,14 +4,13 @@ import time
 from context import SHORT_SESSION_MS, Context, rule
 from tidelock import same, wait_for
 
-AWAITS_RELEASES = ("python", "javascript", "go", "java", "lua")
-
 
 def write_fails(s: Context, *names: str) -> None:
-    """The error names one of these grants."""
+    """The error names one of these grants, except in C."""
     for command in (("set", s.path, b"late", None, None), ("counter_add", s.at("counter"), 1)):
         text = s.driver.fails("session_expired", *command).text
-        assert any(s.at(name) in text for name in names) and "release" in text, text
+        assert "release" in text, text
+        assert s.language == "c" or any(s.at(name) in text for name in names), text
 
 
 def expire(s: Context) -> None:
@@ -23,9 +22,9 @@ def expire(s: Context) -> None:
 @rule
 def a_write_without_a_guard_fails_until_the_expired_grants_are_released(s: Context) -> None:
     """That is the default, for grants without a block or a loop. It does not affect acquisitions,
-    guarded writes, the opt-out, or a client whose option to reopen sessions is set explicitly."""
-    if s.language not in AWAITS_RELEASES:
-        return
+    guarded writes, the opt-out, or a client whose option to reopen sessions is set explicitly.
+    C has no opt-out, and cannot see a block."""
+    is_c = s.language == "c"
     s.connect(reopen=None)
     s.driver.do("queue_add", s.at("queue"), b"item", None)
     s.driver.do("acquire", "claim", s.at("queue"), {})
@@ -37,17 +36,22 @@ def a_write_without_a_guard_fails_until_the_expired_grants_are_released(s: Conte
     s.expect_event("entered", 1)
     expire(s)
     write_fails(s, "plain", "queue")
-    s.driver.do("set", s.path, b"cleanup", None, "unguarded")
+    if not is_c:
+        s.driver.do("set", s.path, b"cleanup", None, "unguarded")
     s.driver.do("lock", s.at("new"), None)
     s.driver.do("set", s.path, b"guarded", None, s.at("new"))
     s.driver.do("release", s.at("new"))
     s.driver.do("release", s.at("plain"))
     write_fails(s, "queue")
-    loss = "no_node" if s.language == "lua" else "lock_lost"
+    loss = {"lua": "no_node", "c": "no_node"}.get(s.language, "lock_lost")
     s.driver.fails(loss, "retry", s.at("queue"), 0, "failed")
-    s.driver.do("set", s.path, b"released", None, None)  # although the block is still running
+    if is_c:
+        write_fails(s, "scoped")
+    else:
+        s.driver.do("set", s.path, b"released", None, None)  # although the block is still running
     s.driver.do("tell", 1, "return")
     same(s.driver.error(block).name, "lock_lost", "the block's error")
+    s.driver.do("set", s.path, b"ended", None, None)
 
     s.connect(reopen=True)
     s.driver.do("lock", s.at("explicit"), None)

@@ -1,0 +1,183 @@
+"""The generic `acquire`. Nothing in this recipe has the name of a built-in function or field."""
+from typing import Any, Dict, List
+
+from context import Context, rule
+from tidelock import same, wait_for
+
+from .cancellation import cancel
+from .deadlines import STALE
+
+GATE = b"""
+local gate = { about = { _declarations = 1 } }
+local ARGS = { path = "path", limit = "natural?" }
+
+local function take(tx, args, ...)
+  local is_mine, wait = tx:take_turn(args.path, args.path .. "/left")
+  if not is_mine then return wait end
+  local options = { delay = 0, max_hold = args.limit }
+  local grant = tx:grant(args.path .. "/left", nil, options)
+  if ... then grant.paths = { grant.path, tx:grant(args.path .. "/right", nil, options).path } end
+  grant.width = 7
+  return grant
+end
+
+gate.about.enter = { grant = {}, waits = true, args = ARGS }
+function gate.enter(tx, args) return take(tx, args) end
+
+gate.about.enter_both = { grant = { release = "exit" }, waits = true, args = ARGS }
+function gate.enter_both(tx, args) return take(tx, args, "both") end
+
+gate.about.exit = { args = { ["..."] = "any" } }
+function gate.exit(tx, args)
+  local all = true
+  for _, path in ipairs(args.paths or { args.path }) do
+    local stat = tx:stat(path)
+    if stat and stat.czxid == args.token then tx:delete(path) else all = false end
+  end
+  return all
+end
+
+gate.about.undeclared = { args = ARGS }
+function gate.undeclared(tx, args)
+  return { path = tx:create(args.path .. "/left", nil, { ephemeral = true, parents = true }),
+           token = tx.zxid }
+end
+
+function gate.cancel(tx, args) tx:leave(args.path) end
+
+return gate
+"""
+FUNCTIONS = ("enter", "enter_both")
+
+
+def install(s: Context, **options: Any) -> None:
+    s.other.write("create", "/tidelock/recipes/" + function_of(s, "")[:-1], GATE, parents=True)
+    s.connect(**options)
+
+
+def function_of(s: Context, name: str) -> str:
+    return "gate_%s.%s" % (s.path.rpartition("-")[2], name)
+
+
+def acquire(s: Context, name: str, limit: Any = None, **options: Any) -> List[Any]:
+    """The command. The gate and its key are named after the function."""
+    args = {"path": s.at(name), **({"limit": limit} if limit else {})}
+    return ["acquire", function_of(s, name), s.at(name), {"args": args, **options}]
+
+
+def occupy(s: Context, name: str, **args: Any) -> Dict[str, Any]:
+    return s.call(function_of(s, "enter"), name, **args)
+
+
+def leave(s: Context, grant: Dict[str, Any]) -> None:
+    s.other.write("call", grant["release"], {"path": grant["path"], "token": grant["token"]})
+
+
+def nodes(s: Context, name: str) -> List[str]:
+    return [path for path in (s.at(name + "/left"), s.at(name + "/right")) if s.exists(path)]
+
+
+@rule
+def a_declared_grant_is_acquired_and_released(s: Context) -> None:
+    """Call the result's `release` function with `path`, `token` and any `paths`. Expose the whole
+    result. The `try` form adds `try` to the arguments."""
+    install(s)
+    for name, count in zip(FUNCTIONS, (1, 2)):
+        taken = occupy(s, name)
+        same(s.driver.do(*acquire(s, name, **{"try": True})), None, "the result of a failed try")
+        s.driver.fails("timeout", *acquire(s, name, wait_ms=20))
+        waiting = s.driver.begin(*acquire(s, name))
+        leave(s, taken)
+        same(s.driver.result(waiting)[0], s.at(name + "/left"), "the grant's path")
+        same([len(nodes(s, name)), s.driver.do("field", s.at(name), "width")], [count, 7],
+             "the number of nodes, and the recipe's own field")
+        s.proxy.rejections += [("call", "persistent busy")]  # a release is never abandoned
+        s.driver.do("release", s.at(name))
+        same(nodes(s, name), [], "the nodes after the release")
+        assert s.driver.do(*acquire(s, name, **{"try": True})), "a try of a free gate failed"
+
+
+@rule
+def a_declared_grant_guards_with_all_its_nodes(s: Context) -> None:
+    """The loss of any of its `paths` is signalled, interrupts its block and fails its writes. The
+    release then frees the other nodes."""
+    name = "enter_both"
+    install(s)
+    _, token = s.driver.do(*acquire(s, name))
+    block = s.driver.begin("block", 1, s.at(name))
+    s.expect_event("entered", 1)
+    write = ["set", s.path, b"", None, s.at(name)] if s.language == "c" \
+        else ["inside", 1, "set", s.path, b"", None, None]
+    s.driver.do(*write)
+    same(sorted(s.requests("set")[-1].options["guard"]), [[path, token] for path in nodes(s, name)],
+         "the guards")
+    s.other.write("delete", s.at(name + "/right"))
+    s.expect_loss(name, "no_node")
+    s.expect_event("interrupted", 1)
+    s.driver.fails("guard_failed", *write)
+    s.driver.do("tell", 1, "return")
+    same(s.driver.error(block).name, "lock_lost", "the block's error")
+    wait_for(lambda: not nodes(s, name), "the release frees the remaining node", 10)
+
+
+@rule
+def the_release_of_a_declared_grant_can_show_its_loss(s: Context) -> None:
+    """The result `false`, or a record with `released = false`, fails the block."""
+    install(s, hidden=["ephemeral_deleted"])
+    for number, (name, watches) in enumerate(zip(FUNCTIONS, (1, 3)), 1):
+        path, _ = s.driver.do(*acquire(s, name))
+        block = s.driver.begin("block", number, s.at(name))
+        s.expect_event("entered", number)
+        s.wait_for_grant_watches(watches)
+        s.other.write("delete", path)
+        s.driver.do("tell", number, "return")
+        same(s.driver.error(block).name, "lock_lost", "the error of the block of " + name)
+
+
+@rule
+def a_declared_grant_ends_at_its_deadline_without_a_server(s: Context) -> None:
+    """Signal the loss `remaining` milliseconds after the call was sent. If the acquisition has
+    waited, count from a call of FUNCTION._remaining instead."""
+    install(s)
+    occupy(s, "enter", limit=1500)
+    s.driver.do(*acquire(s, "enter", limit=1500))
+    same(s.driver.do("held", s.at("enter")), True, "`held` after a wait above the time limit")
+    with s.proxy.delaying("requests", "responses"):
+        occupy(s, "enter")
+        same(s.driver.do("held", s.at("enter")), False, "`held` when another client has the gate")
+        s.expect_loss("enter", "no_node")
+
+
+@rule
+def a_declared_grant_that_expired_on_its_way_is_not_returned(s: Context) -> None:
+    """Never count the time limit from the arrival of a response."""
+    install(s)
+    with s.proxy.delaying("responses"):
+        late = s.driver.begin(*acquire(s, "enter", limit=500, **{"try": True}))
+        wait_for(lambda: nodes(s, "enter"), "the servers grant the gate")
+        occupy(s, "enter")
+    same(s.driver.error(late).name in STALE + ("timeout",), True, "whether it reports a loss")
+
+
+@rule
+def a_late_declared_grant_is_given_back(s: Context) -> None:
+    """That applies to `acquire` and to the generic `call`, if the result has `path`, `token` and
+    `release`."""
+    install(s)
+    with s.proxy.delaying("responses"):
+        late = {name: s.driver.begin(*acquire(s, name)) for name in FUNCTIONS}
+        late["call"] = s.driver.begin("call", function_of(s, "enter_both"), {"path": s.at("call")})
+        wait_for(lambda: all(nodes(s, name) for name in late), "the servers grant the gates")
+        cancel(s, late)
+    wait_for(lambda: not any(nodes(s, name) for name in late), "the client releases them", 10)
+
+
+@rule
+def an_undeclared_grant_needs_a_release_function(s: Context) -> None:
+    """Without one, `acquire` fails with `bad_params`, and says how to declare a grant."""
+    install(s)
+    s.driver.do(*acquire(s, "undeclared", release=function_of(s, "exit")))
+    s.driver.do("release", s.at("undeclared"))
+    same(nodes(s, "undeclared"), [], "the nodes after the release")
+    assert "declar" in s.driver.fails("bad_params", *acquire(s, "undeclared")).text
+    s.driver.fails("bad_params", "acquire", "counter.add", "key", {"args": {"path": s.at("c")}})
