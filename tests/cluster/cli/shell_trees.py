@@ -103,6 +103,8 @@ def what_is_exported_comes_back_as_it_was() -> None:
     same(export("/b"), [dict(n, path=n["path"][2:]) for n in before["nodes"]], "what came")
     same(result(file(before), "/b"), {"created": 0, "changed": 0, "same": 10, "deleted": 0,
                                       "kept": 0, "dry_run": False}, "a second time")
+    before["nodes"][-1]["ttl_ms"] = 60000.0
+    same(result(file(before), "/b")["same"], 10, "a whole float")
 
 
 @rule
