@@ -116,6 +116,7 @@ end
 
 -- The order of the grants in one step is unknown, so they are compared only with those of earlier steps.
 local function forget_ended(grants)
+  if not grants.live[1] then return end
   local live <const> = {}
   for _, grant in ipairs(grants.live) do
     grants.highest[grant.resource] = math.max(grant.token, grants.highest[grant.resource] or 0)
@@ -125,9 +126,11 @@ local function forget_ended(grants)
 end
 
 local function observe(run)
-  local grants <const>, pending <const> = run.grants, {}
-  local handles <const> = grants.pending
-  for handle = grants.next_request, host.requests() - 1 do
+  local grants <const>, requests <const>, now <const> = run.grants, host.requests(), host.now()
+  if grants.seen_requests == requests and grants.seen_at == now and not grants.pending[1] then return end
+  grants.seen_requests, grants.seen_at = requests, now
+  local handles <const>, pending <const> = grants.pending, {}
+  for handle = grants.next_request, requests - 1 do
     local name <const>, is_write <const> = host.function_of(handle)
     if run.spec.grants[name] then
       handles[#handles + 1] = handle
@@ -140,7 +143,7 @@ local function observe(run)
     if state == "waits" then pending[#pending + 1] = handle end
     if state == "done" then see_acquisition(run, handle, host.function_of(handle), result) end
   end
-  grants.pending, grants.next_request = pending, host.requests()
+  grants.pending, grants.next_request = pending, requests
   forget_ended(grants)
 end
 

@@ -35,8 +35,11 @@ for recipe in tests/recipes/explore/*.lua; do
     [ ! -f "${recipe%.lua}_test.lua" ] || cp "${recipe%.lua}_test.lua" "$dir"
     explores "no false alarm in $(basename "$recipe")" 0 "ok " "$recipe" --depth 3 --seeds 50
     sed 's/.*--!//' "$recipe" > "$copy"
-    # After these failures, the search would continue to its default limits.
-    case $bug in leftover* | script* | *idempotent) set -- --depth 3 --seeds 0 ;; *) set -- ;; esac
+    # The search would reach its default limits after these failures, and before its outside writes.
+    case $bug:$recipe in
+    leftover* | script* | *idempotent:* | */setting.lua) set -- --depth 3 --seeds 0 ;;
+    *) set -- ;;
+    esac
     explores "the bug in $(basename "$recipe") is found: $bug" 1 ": $bug after " "$copy" "$@"
     pasted_test_fails "$bug" "$copy"
     cp "$recipe" "$copy"
