@@ -9,17 +9,16 @@ import subprocess
 import threading
 import time
 from pathlib import Path
-from typing import Callable, Dict, List, Optional
+from typing import Callable, Dict, List, Optional, Sequence
 
 from tidelock import (BIN, Closed, Connection, Refused, Server, Session, free_port, make_folder,
                       same, wait_for)
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 NEW = BIN
-CHANGED = "the format level changed"
 
 
-def released(version: str = "0.1.0") -> str:
+def released(version: str = "0.4.0") -> str:
     """The directory with the programs of a release. Builds them on first use."""
     script = os.path.join(HERE, "../upgrade/released.sh")
     done = subprocess.run(["sh", script, version], capture_output=True, text=True, check=False)
@@ -48,17 +47,20 @@ class Mixed:
     """Servers 1 to n, each of which runs the given version."""
 
     def __init__(self, programs: List[str], *flags: str) -> None:
-        self.dir, self.flags = make_folder(), list(flags)
-        ids = range(1, len(programs) + 1)
-        self.nodes = {i: "127.0.0.1:%d" % free_port() for i in ids}
-        self.members = ",".join("%d=127.0.0.1:%d" % (i, free_port()) for i in ids)
+        self.prepare(make_folder(), len(programs), flags)
+        for i, build in enumerate(programs, 1):
+            self.start(i, build)
+        self.leader()
+        wait_for(lambda: all((self.told(i) or {}).get("leader") for i in self.nodes),
+                 "all have a leader")
+
+    def prepare(self, folder: str, count: int, flags: Sequence[str]) -> None:
+        self.dir, self.flags = folder, list(flags)
+        self.nodes = {i: "127.0.0.1:%d" % free_port() for i in range(1, count + 1)}
+        self.members = ",".join("%d=127.0.0.1:%d" % (i, free_port()) for i in self.nodes)
         self.addresses = list(self.nodes.values())
         self.servers = ",".join(self.addresses)
         self.running: Dict[int, Node] = {}
-        for i, build in zip(ids, programs):
-            self.start(i, build)
-        self.leader()
-        wait_for(lambda: all((self.told(i) or {}).get("leader") for i in ids), "all have a leader")
 
     def log(self, node: int) -> str:
         return os.path.join(self.dir, "node-%d.log" % node)
@@ -74,6 +76,11 @@ class Mixed:
 
     def stop(self, node: int, signo: int = signal.SIGTERM) -> None:
         self.running.pop(node).end(signo)
+
+    def restart(self, node: int, programs: str, signo: int = signal.SIGTERM) -> None:
+        self.stop(node, signo)
+        self.start(node, programs)
+        self.leader()
 
     def roll(self, node: int, programs: str) -> None:
         """Restarts a server with another version, and waits until it has caught up."""

@@ -28,7 +28,7 @@ OWN_SETTINGS = {
     "../porcupine/*": RELAYED,
     "faults/porcupine.sh": RELAYED,
     "security/*": "it tests the security settings",
-    "upgrade/*": "it runs release 0.1.0, which has no TLS",
+    "upgrade/*": "it starts released servers and old data itself",
     "docs/*": "it runs the manual's commands as printed",
     "api/protocol_basics.py": "it uses third-party RPC clients that have no TLS",
     "cli/lost_lock.py": "it secures its servers itself",

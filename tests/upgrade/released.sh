@@ -1,6 +1,6 @@
 #!/bin/sh
 # released.sh [VERSION...] -- builds released versions from this repository's history and prints
-# their build directories, one per line. Default: all releases.
+# their build directories, one per line. Default: the previous release.
 #
 # Each release is built once per build directory, without optimization: the compatibility tests
 # measure no speed, and the build is much shorter.
@@ -42,7 +42,7 @@ build() {
     touch "$at/built"
 }
 
-[ $# -gt 0 ] || set -- 0.1.0 0.2.0 0.3.0 0.4.0
+[ $# -gt 0 ] || set -- 0.4.0
 for version; do
     describe "$version"
     at=$TIDELOCK_BUILD/released-$commit

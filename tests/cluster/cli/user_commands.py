@@ -99,18 +99,6 @@ def a_failed_add_leaves_neither_a_file_nor_a_key():
 
 
 @rule
-def the_first_user_raises_the_format_level_to_2_and_no_further():
-    cluster = start(level_newest=3)
-    cluster.errors = {"user.add": ["not_all_ready"] * 2, "upgrade": ["not_all_ready"]}
-    status, _, err = cli("user", "add", "ann")
-    same((status, err.count("raised the cluster's format level to 2")), (OK, 1), err)
-    same([params[0] for _, params in cluster.received("upgrade")], [2, 2], "the levels")
-    cluster.set(level_newest=2)
-    cluster.errors = {"user.add": ["not_all_ready"], "upgrade": ["not_permitted"]}
-    fails(NOT_PERMITTED, "scripted", "user", "add", "bob")
-
-
-@rule
 def remove_names_the_user_and_optionally_one_key():
     cluster = start()
     for flags, options in (((), {}), (("--key", "3"), {"key": 3})):
@@ -251,14 +239,6 @@ def add_and_remove_print_a_complete_explanation_of_the_server_as_it_is():
         for verb in ("add", "remove"):
             same(cli("user", verb, "ann"),
                  (FAILED, "", f"tidelock: user {verb}: {name}: because\n"))
-
-
-@rule
-def the_first_user_waits_for_servers_that_do_not_support_level_2_yet():
-    cluster = start(level_newest=1)
-    cluster.errors["user.add"] = ["not_all_ready"] * 2
-    same(cli("user", "add", "ann")[0], OK)
-    same(cluster.received("upgrade"), [])
 
 
 @rule

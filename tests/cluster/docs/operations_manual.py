@@ -102,8 +102,7 @@ def configure():
         text = server.read(CONFIG)
         for key, value in re.findall(r"(\w+) *= (.*)", blocks("deploy.md", "Configure", "ini")[0]):
             value = {"id": str(number)}.get(key, re.sub(r"^10\.0\.0\.1", server.address, value))
-            name = "(bootstrap|found-or-join)" if key == "bootstrap" else key
-            text, count = re.subn(r"(?m)^#?%s *=.*" % name, "%s = %s" % (key, value), text)
+            text, count = re.subn(r"(?m)^#?%s *=.*" % key, "%s = %s" % (key, value), text)
             same(count, 1, "the lines for " + key)
         machines.write(server.root + CONFIG, text)
 

@@ -1,6 +1,6 @@
-"""released.py -- programs for release 0.1.0 work with the current servers, header, library, module
-and commands. Clients of that release tolerate newer servers, and current clients work with servers
-of that release.
+"""released.py -- programs that follow the manual of the previous release work with the current
+servers, header, library, module and commands. Clients of that release tolerate newer servers, and
+current clients work with servers of that release.
 
 Method: see tests/released/README.md. All programs use one cluster. Each starts with an empty tree,
 prints any problem, and exits with 0 on success.
@@ -13,8 +13,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from future_server import grow  # noqa: E402
 from mixed import Mixed, released  # noqa: E402
-from tidelock import (BIN, Cluster, Server, begin, free_port, make_folder, rule,  # noqa: E402
-                      run, same)
+from tidelock import BIN, Cluster, begin, make_folder, rule, run, same  # noqa: E402
 
 TOP = os.path.join(HERE, "../../..")
 PROGRAMS = os.path.join(HERE, "../../released")
@@ -130,33 +129,6 @@ def todays_clients_work_with_servers_of_that_release() -> None:
     for words in (["lua5.4", "desk.lua"], ["sh", "deploy.sh"]):
         command(words[0], os.path.join(PROGRAMS, words[1]), TIDELOCK_SERVERS=old.servers)
         clean(old.servers)
-
-
-@rule
-def a_configuration_of_that_release_keeps_its_cluster_and_its_data() -> None:
-    """That release treated quotes and comments as part of a value. The server must still find its
-    data."""
-    here, at, peer = make_folder(), "127.0.0.1:%d" % free_port(), free_port()
-    lines = ["id = 1", "data = %s/d # ssd" % here, 'cluster = "prod"', "client = " + at,
-             "members = 1=127.0.0.1:%d" % peer]
-    conf = os.path.join(here, "tidelockd.conf")
-
-    def start(program: str) -> Server:
-        with open(conf, "w", encoding="utf-8") as out:
-            out.write("\n".join(lines) + "\n")
-        return Server("--config", conf, program=os.path.join(program, "tidelockd"))
-
-    old = start(released())
-    old.wait_serving(at)
-    command("tidelock", "create", "/kept", "x", TIDELOCK_SERVERS=at)
-    old.end()
-    new = start(BIN)
-    same(new.process.wait(20), 2, "the status of a start that would begin anew")
-    lines[1] = new.text().split("instead, write ")[1].splitlines()[0]
-    new = start(BIN)
-    new.wait_serving(at)
-    same(command("tidelock", "get", "/kept", TIDELOCK_SERVERS=at), "x", "what it holds")
-    new.end()
 
 
 run(cluster.log_tails)

@@ -1,21 +1,18 @@
-"""upgrade_declarations.py -- declarations change nothing for the recipes and calls of 0.2.0, and
-the commands that use them work during an upgrade."""
+"""upgrade_declarations.py -- the built-in recipes accept the calls that the previous release did.
+"""
 import os
-import subprocess
 import sys
-from typing import Any, Dict, Tuple
+from typing import Any, Dict
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
-from tidelock import TIDELOCK, Refused, Session, begin, rule, run, same  # noqa: E402
+from tidelock import Refused, Session, begin, rule, run, same  # noqa: E402
 
 begin(300)
-cluster = Mixed([released("0.2.0")])
+cluster = Mixed([released()])
 session = Session(cluster.addresses, 120000)
-RECIPE = """return { f = function(tx, args) return args.n end,
-                     about = { %s, f = { args = { n = "integer" } } } }"""
 BINARY = b"\xff"
-# Calls at the edge of what 0.2.0 accepts. Each gets the path of its recipe.
+# Calls at the edge of what is accepted. Each gets the path of its recipe.
 CALLS = [
     ("lock.acquire", {"delay": 60000.0, "try": None}),
     ("lock.release", {"token": -1, "other": 1}),
@@ -58,26 +55,6 @@ def accepted_calls(top: str) -> Any:
             if accepts(function, {"path": "%s/%s" % (top, function.split(".")[0]), **args})]
 
 
-def cli(*words: str, source: str = "") -> Tuple[int, str]:
-    done = subprocess.run([TIDELOCK, "--servers", ",".join(cluster.addresses), *words], text=True,
-                          input=source, capture_output=True, timeout=60, check=False)
-    return done.returncode, done.stdout + done.stderr
-
-
-@rule
-def the_commands_work_with_a_server_that_ignores_declarations() -> None:
-    assert "_declarations = 1" in cli("recipe", "put", "-", "old", source=RECIPE % "owner = 1")[1]
-    source = RECIPE % "_declarations = 1"
-    status, text = cli("recipe", "put", "-", "new", source=source)
-    assert status == 0 and "ignore the argument declarations" in text, text
-    assert "n: integer" in cli("call", "new.f", "--help")[1]
-    assert '{"n":' in cli("completion", "zsh", "--", "--servers", cluster.addresses[0], "call",
-                          "new.f", "")[1]
-    same(cli("recipe", "put", "--compatible", "-", "new",
-             source=source.replace("integer", "natural"))[0], 5, "the status of a breaking change")
-    assert accepts("new.f", {"n": "text"})
-
-
 @rule
 def the_upgrade_rejects_no_call_that_was_accepted() -> None:
     before = accepted_calls("/before")
@@ -87,7 +64,6 @@ def the_upgrade_rejects_no_call_that_was_accepted() -> None:
     cluster.leader()
     after = accepted_calls("/after")
     same([call for call in before if call not in after], [], "the calls that are now rejected")
-    same([accepts("old.f", {"n": "text", "m": 1}), accepts("new.f", {"n": "text"})], [True, False])
 
 
 run()

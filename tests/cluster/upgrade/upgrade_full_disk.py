@@ -1,15 +1,17 @@
-"""upgrade_full_disk.py -- a server whose disk is full survives `upgrade finish`, although it must
-rewrite its identity file.
+"""upgrade_full_disk.py -- a server whose disk is full survives the migration of old data, although
+it must rewrite its identity file.
 
 Method: the data directory of server 3 is on a small tmpfs, which only root can mount.
 """
 import atexit
 import os
+import shutil
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from mixed import NEW, Mixed, released  # noqa: E402
+from mixed import NEW  # noqa: E402
+from old_data import OldCluster  # noqa: E402
 from tidelock import begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
 begin(300)
@@ -22,7 +24,7 @@ atexit.register(subprocess.call, ["umount", "-l", disk])
 FILLER = os.path.join(disk, "filler")
 
 
-class SmallDisk(Mixed):
+class SmallDisk(OldCluster):
     def data(self, node: int) -> str:
         return os.path.join(disk, "data") if node == 3 else super().data(node)
 
@@ -36,16 +38,18 @@ def fill_disk() -> None:
             pass
 
 
-cluster = SmallDisk([released("0.2.0")] * 3, "--log-segment-bytes", "65536")
+cluster = SmallDisk("0.1.0", "--log-segment-bytes", "262144")
 
 
 @rule
 def a_server_with_a_full_disk_follows_the_upgrade() -> None:
-    for node in (3, 2, 1):
-        cluster.roll(node, NEW)
-    cluster.wait_equal()
+    shutil.copytree(os.path.join(cluster.dir, "node-3"), cluster.data(3))
+    cluster.start(3, NEW)
+    wait_for(lambda: cluster.told(3), "server 3 runs")
     fill_disk()
-    cluster.succeed(NEW, "upgrade", "finish")
+    for node in 1, 2:
+        cluster.start(node, NEW)
+    wait_for(lambda: (cluster.told(1) or {}).get("level") == 3, "the others migrate")
     os.remove(FILLER)
     server = cluster.running[3].process
     wait_for(lambda: server.poll() is not None or (cluster.told(3) or {}).get("level") == 3,

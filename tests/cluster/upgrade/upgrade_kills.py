@@ -20,14 +20,9 @@ seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
 print("# SEED=%d" % seed)
 random.seed(seed)
 begin(300)
-OLD = released("0.2.0")
+OLD = released()
 cluster = Mixed([OLD, OLD, OLD])
-# Release 0.2.0 supports two levels. At level 1, release 0.1.0 can take part as well.
-VERSIONS = [OLD, NEW, NEW]
-if random.random() < 0.5:
-    cluster.succeed(OLD, "upgrade", "finish")
-else:
-    VERSIONS.append(released("0.1.0"))
+VERSIONS = [OLD, NEW]
 cluster.roll(2, NEW)
 load = Load(cluster)
 

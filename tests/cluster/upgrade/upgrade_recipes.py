@@ -1,5 +1,5 @@
-"""upgrade_recipes.py -- the built-in recipes' features of format level 3: during an upgrade, and
-across a crash and a restore."""
+"""upgrade_recipes.py -- the deadlines and tracked items that the previous release stored in the
+built-in recipes survive a crash into this build, and a restore."""
 import os
 import signal
 import subprocess
@@ -8,12 +8,13 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import (  # noqa: E402
-    TIDELOCKD, Refused, Server, Session, begin, free_port, make_folder, rule, run, same, wait_for)
+    TIDELOCKD, Server, Session, begin, free_port, make_folder, rule, run, same, wait_for)
 
 begin(300)
-cluster = Mixed([released("0.2.0")])
+cluster = Mixed([released()])
 session = Session(cluster.addresses, 120000)
 FEATURES = [
+    ("queue.add", {"path": "/q", "value": "old"}),
     ("lock.acquire", {"path": "/l", "max_hold": 600000, "delay": 0}),
     ("lock.acquire_all", {"paths": ["/a", "/b"], "max_hold": 1000, "delay": 0}),
     ("queue.add", {"path": "/q", "value": "new", "id": "job", "delay": 100}),
@@ -27,31 +28,10 @@ def call(function, args):
     return session.write("call", function, args)["value"]
 
 
-def errors():
-    names = set()
-    for function, args in FEATURES:
-        try:
-            names.add("%s returned %r" % (function, call(function, args)))
-        except Refused as e:
-            names.add(e.name)
-    return names
-
-
-@rule
-def the_features_are_rejected_until_the_upgrade_is_finished():
-    call("queue.add", {"path": "/q", "value": "old"})
-    same(errors(), {"refused", "no_function"}, "the errors of 0.2.0")
-    cluster.stop(1)
-    cluster.start(1, NEW)
-    cluster.leader()
-    same(errors(), {"not_all_ready"}, "the errors below level 3")
-    cluster.succeed(NEW, "upgrade", "finish")
-    claim = [call(function, args) for function, args in FEATURES][3]
-    same([claim["value"], claim["attempts"]], ["old", 1], "the claim of an item of 0.2.0")
-
-
 @rule
 def deadlines_survive_a_crash():
+    for function, args in FEATURES:
+        call(function, args)
     cluster.stop(1, signal.SIGKILL)
     cluster.start(1, NEW)
     call("lock.acquire", {"path": "/b"})

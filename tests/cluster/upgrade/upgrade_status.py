@@ -6,7 +6,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import FAILED, OK, UNREACHABLE, USAGE, answers, cli, fails  # noqa: E402
+from command import OK, UNREACHABLE, USAGE, answers, cli, fails  # noqa: E402
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from tidelock import begin, rule, run, same  # noqa: E402
 
@@ -118,17 +118,6 @@ def a_leader_that_does_not_support_the_level_gets_no_request():
     cluster[1].status["level_newest"] = 1
     assert "server 1 runs an older version" in upgrade(cluster, "finish")[2]
     same(requested(cluster), [], "the requests")
-
-
-@rule
-def rollback_requests_level_1_unless_the_cluster_has_it():
-    cluster = ScriptedCluster(level=2, level_newest=2)
-    cluster.errors["upgrade"] = ["bad_params"]
-    status, out, _ = upgrade(cluster, "rollback")
-    same((status in (FAILED, USAGE), out), (True, ""), "a rejected rollback")
-    for _ in range(2):
-        assert upgrade(cluster, "rollback")[1].startswith("the cluster is at format level 1;")
-        same(requested(cluster), [(1, 1)] * 2, "the requests")
 
 
 @rule
