@@ -100,9 +100,9 @@ enum method_needs {
       "| `lead_priority` | This server's priority for becoming the leader. The cluster " \
       "prefers a server with a higher value. |\n" \
       "| `level` | The cluster's format level. |\n" \
-      "| `founding` | The cluster ID. Absent at format level 1, and while a server has no data. |\n" \
+      "| `founding` | The cluster ID. Absent while a server has no data. |\n" \
       "| `recoveries` | A number that every restore or disaster recovery raises. " \
-      "Present only at format level 2 or higher. If two servers of the same cluster report " \
+      "If two servers of the same cluster report " \
       "different values, the server with the lower value has outdated data. |\n" \
       "| `members` | The members of the cluster. `client` is the address to which clients " \
       "connect. A member's `zone` is omitted if the server does not know it. |\n" \
@@ -245,7 +245,7 @@ enum method_needs {
       "| `[\"copy\", path, to]` | Copies a subtree. |\n" \
       "| `[\"sequence\", path, next]` | Raises the counter that numbers the node's sequential " \
       "children. The next such child gets the number `next`. The user needs the `create` " \
-      "permission on the node. The cluster must be at format level 3 or higher. |\n" \
+      "permission on the node. |\n" \
       "| `[\"acl\", path]` | Works like `get`, but returns the node's ZooKeeper ACL instead " \
       "of its data. The ACL is encoded in Jute, ZooKeeper's serialization format. A nil ACL " \
       "means that the node is open to all clients. Requires the `admin` permission on the " \
@@ -253,8 +253,7 @@ enum method_needs {
       "| `[\"restore\", path, {version, aversion, ctime, mtime, sequence, acl}]` | Overwrites " \
       "the node's metadata with the values in the map, and returns the node's stat. An " \
       "omitted number is set to 0. An omitted `acl` opens the node to all clients. The " \
-      "operation does not fire any watch. The user needs the `admin` permission on the node. " \
-      "The cluster must be at format level 3 or higher. |") \
+      "operation does not fire any watch. The user needs the `admin` permission on the node. |") \
     M(GET, "get", NODES, V(path, p), READS, \
       "{data, stat, zxid}", \
       "Returns a node's data and stat. The option `consistency` selects how recent the data " \
@@ -328,7 +327,7 @@ enum method_needs {
       "milliseconds (default: 1000). If mirrors are already enabled for the subtree, the " \
       "request changes the lease duration.\n\n" \
       "Mirrors can be enabled for at most 64 subtrees. They cannot be enabled for `/`, or for " \
-      "paths in `/tidelock` or `/zookeeper`. This method requires format level 3.") \
+      "paths in `/tidelock` or `/zookeeper`.") \
     M(MIRROR_DISABLE, "mirror.disable", ADMIN, V(path, p), WRITES, \
       "{zxid}", \
       "Disables linearizable mirrors for a subtree. If they are not enabled for this path, " \
@@ -593,7 +592,7 @@ enum method_needs {
       "{zxid}", \
       "Sets the cluster's format level, which is the version of its data format. The "     \
       "request fails with `not_all_ready` unless every server supports the new level. "    \
-      "The only possible downgrade is from level 2 to level 1.") \
+      "A level cannot be lowered.") \
     M(USER_ADD, "user.add", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(admin, b) V(note, s) V(cert, s) V(ttl_ms, u), \
       "{name, number, key, cluster, ca, zxid}", \
       "Creates a key for a user, and also creates the user if it does not exist yet. The " \

@@ -240,8 +240,7 @@ static const char losses[] =
     "again with the option `abandon`. Then check the response:\n"
     "\n"
     "- A temporary error: send the request again.\n"
-    "- The error `cancelled`: the write had no effect and will never be applied. If the\n"
-    "  leader is older than version 0.3.0, this error is `guard_failed` instead.\n"
+    "- The error `cancelled`: the write had no effect and will never be applied.\n"
     "- Any other response: it is too late to abandon the write, because the cluster has\n"
     "  already processed it. The response is the write's result.\n";
 

@@ -18,7 +18,7 @@ AREAS = {
                  core/offline/replay.c core/server/loop/backup_snapshot.c
                  core/server/clients/msgpack/backups.c""",
     "upgrades": """core/machine/format_version.c core/resolver/upgrade.c
-                   core/replica/levels.c core/server/loop/downgrade.c cli/cluster/upgrade.c
+                   core/replica/levels.c cli/cluster/upgrade.c
                    cli/cluster/restart.c core/resolver/acl_upgrade.c
                    core/tree/legacy_acls.c""",
     "recipes": """core/resolver/triggers/trigger_*

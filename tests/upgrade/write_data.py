@@ -60,6 +60,7 @@ def everything(version, level, servers, acls=2):
     """The first entries are flushed by a restart, and the later ones are only in the log."""
     old, is_first = released(version), version == "0.1.0"
     cluster = Mixed([old] * servers, *SMALL) if is_first else Archiving([old] * servers)
+    wait_for(lambda: is_first or os.path.isdir(cluster.dir + "/archive"), "the archive starts")
     if level == 2:
         cluster.succeed(old, "upgrade", "finish")
     if level >= 2:

@@ -1,6 +1,8 @@
 /* requests_reads.c -- builds the jobs for reads. */
 #include "core/server/clients/msgpack/requests_inside.h"
 
+#include "core/server/clients/conn.h"
+
 int requests_consistency(struct rpc_values *v, const struct rpc_value *level, struct job *j)
 {
     j->class = JOB_READ;
@@ -11,7 +13,9 @@ int requests_consistency(struct rpc_values *v, const struct rpc_value *level, st
                                "consistency must be \"strong\", \"session\", \"bounded\" "
                                "or \"any\". A watch accepts only \"strong\" or \"any\"");
     }
-    if (any) j->class = JOB_LOCAL;
+    /* Data in old formats is not served, so the read then waits like a strong one. */
+    if (any && !driver_queries(j->conn->service->driver)->machine->needs_migration)
+        j->class = JOB_LOCAL;
     return 0;
 }
 

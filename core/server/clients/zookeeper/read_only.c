@@ -20,7 +20,8 @@ bool zk_is_leaderless(const struct service *s)
 bool zk_serves_read_only(const struct service *s)
 {
     return s->config->zookeeper_read_only && zk_is_leaderless(s) &&
-           !driver_is_new(s->driver);
+           !driver_is_new(s->driver) &&
+           !driver_queries(s->driver)->machine->needs_migration;
 }
 
 static bool is_local(uint64_t session)
