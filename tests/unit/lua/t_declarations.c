@@ -158,16 +158,17 @@ static void other_recipes_get_the_same_checks(void)
     bench_fini(&b);
 }
 
-static void a_table_without_the_marker_is_not_interpreted(void)
+static void a_stored_recipe_loads_whatever_its_unmarked_table_holds(void)
 {
     fresh();
-    host_check_outcomes(b.host);
     bench_recipe_put(
         &b, "old",
-        BYTES_LIT("local m = { about = { owner = 'me', f = { args = { x = 'string' }, "
-                  "result = 'nil' } } } "
-                  "function m.f(tx, args) return m.about.owner .. args.y end return m"));
+        BYTES_LIT("local m = { about = { 'note', owner = 'me', gone = { args = {} }, "
+                  "f = { args = { x = 'a number' } }, g = { args = { x = 'string' } } } } "
+                  "function m.f(tx, args) return m.about.owner .. args.y end "
+                  "m.g = m.f return m"));
     OK(has(call("old.f", "{ x = 1, y = '!' }"), "me!"));
+    OK(has(call("old.g", "{ x = 1 }"), "x must be a string"));
     bench_fini(&b);
 }
 
@@ -274,7 +275,7 @@ int main(void)
     TEST(the_arguments_are_a_map_of_the_declared_names);
     TEST(whole_floats_become_integers_at_any_depth_and_for_cancel);
     TEST(other_recipes_get_the_same_checks);
-    TEST(a_table_without_the_marker_is_not_interpreted);
+    TEST(a_stored_recipe_loads_whatever_its_unmarked_table_holds);
     TEST(an_invalid_declaration_is_rejected_with_its_position);
     TEST(only_tests_check_results_errors_and_waiting);
     TEST(random_declarations_never_crash);
