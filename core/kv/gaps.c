@@ -4,21 +4,12 @@
 
 #include "core/base/check.h"
 
-enum { FAMILIES_MAX = 4096, KEPT_MAX = 64 };
+enum { FAMILIES_MAX = 4096 };
 enum { FRONT = 0, BACK, RECENT, GAPS_COUNT };
-/* Clients choose the keys, of up to 8 KB. Families with long ones are forgotten from time to time. */
-enum { LONG_KEY_BYTES = 128, LONG_KEYS_BYTES_MAX = 4 << 20 };
 
 struct family {
     struct buf name, end;
     struct kv_gap gaps[GAPS_COUNT];
-    size_t longest_key; /* that this place has had: its buffers never shrink */
-};
-
-struct kept_gap {
-    struct kv_gap gap;
-    size_t place; /* of its family */
-    bool is_forward; /* a new key leaves the part that the seek passed last */
 };
 
 struct kv_gaps {
@@ -28,9 +19,6 @@ struct kv_gaps {
      * these few bytes are at hand, where the places are far away in memory. */
     uint64_t settled[FAMILIES_MAX / 64];
     size_t count; /* of them; while it is 0 nothing is looked up */
-    size_t long_keys_bytes; /* the sum of the families' long `longest_key`, times their buffers */
-    struct kept_gap kept[KEPT_MAX];
-    size_t kept_count, kept_next;
 };
 
 struct kv_gaps *gaps_new(uint64_t seed)
@@ -61,14 +49,13 @@ void gaps_free(struct kv_gaps *g)
     for (size_t i = 0; i < FAMILIES_MAX; i++) {
         if (g->families[i] != NULL) family_free(g->families[i]);
     }
-    for (size_t i = 0; i < KEPT_MAX; i++) gap_fini(&g->kept[i].gap);
     free(g);
 }
 
 void gaps_clear(struct kv_gaps *g)
 {
     if (g->count > 0) memset(g->settled, 0, sizeof g->settled);
-    g->count = g->kept_count = g->kept_next = 0;
+    g->count = 0;
 }
 
 size_t gaps_family(struct bytes key)
@@ -107,20 +94,6 @@ static inline struct family *family_of(const struct kv_gaps *g, struct bytes key
     return name.len > 0 && is_settled(g, place) ? g->families[place] : NULL;
 }
 
-/* The kept gaps that may hold `key`, one after the other. `*at` begins at 0. */
-static struct kv_gap *kept_next(struct kv_gaps *g, struct bytes key, size_t *at)
-{
-    if (*at == g->kept_count) return NULL;
-    const size_t place = place_of(g, name_of(key));
-
-    while (*at < g->kept_count) {
-        struct kept_gap *k = &g->kept[(*at)++];
-
-        if (k->place == place) return &k->gap;
-    }
-    return NULL;
-}
-
 /* Both directions begin strictly beyond `from`, so that may be the end that they leave. */
 static bool begins_in(const struct kv_gap *gap, struct bytes from,
                       enum kv_direction direction)
@@ -139,12 +112,7 @@ struct kv_gap *gaps_find(struct kv_gaps *g, struct bytes prefix, struct bytes fr
     for (size_t i = 0; f != NULL && i < GAPS_COUNT; i++) {
         if (begins_in(&f->gaps[i], from, direction)) return &f->gaps[i];
     }
-    struct kv_gap *gap;
-
-    for (size_t at = 0; (gap = kept_next(g, prefix, &at)) != NULL;) {
-        if (begins_in(gap, from, direction)) break;
-    }
-    return gap;
+    return NULL;
 }
 
 static void end_set(struct kv_end *end, struct bytes key, enum kv_end_kind kind)
@@ -177,34 +145,6 @@ static struct family *settle(struct kv_gaps *g, struct bytes name)
     return f;
 }
 
-static size_t long_bytes_of(const struct family *f)
-{
-    return f->longest_key > LONG_KEY_BYTES ? f->longest_key * (2 + 2 * GAPS_COUNT) : 0;
-}
-
-static void forget_long_keys(struct kv_gaps *g, const struct family *kept)
-{
-    for (size_t place = 0; place < FAMILIES_MAX; place++) {
-        struct family *f = g->families[place];
-
-        if (f == NULL || f == kept || long_bytes_of(f) == 0) continue;
-        g->count -= is_settled(g, place);
-        g->settled[place / 64] &= ~(UINT64_C(1) << place % 64);
-        g->families[place] = NULL;
-        family_free(f);
-    }
-    g->long_keys_bytes = long_bytes_of(kept);
-}
-
-static inline void count_key(struct kv_gaps *g, struct family *f, struct bytes key)
-{
-    if (key.len <= f->longest_key) return;
-    g->long_keys_bytes -= long_bytes_of(f);
-    f->longest_key = key.len;
-    g->long_keys_bytes += long_bytes_of(f);
-    if (g->long_keys_bytes > LONG_KEYS_BYTES_MAX) forget_long_keys(g, f);
-}
-
 static void gap_set(struct kv_gap *gap, const struct kv_gap_range *range)
 {
     end_set(&gap->low, range->low, range->low_kind);
@@ -214,39 +154,13 @@ static void gap_set(struct kv_gap *gap, const struct kv_gap_range *range)
 
 void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range)
 {
+    if (range->low.len > GAP_KEY_BYTES_MAX || range->high.len > GAP_KEY_BYTES_MAX) return;
     struct family *f = settle(g, name_of(prefix));
     struct kv_gap *gap = &f->gaps[RECENT];
 
     CHECK(bytes_cmp(range->low, range->high) < 0);
     if (bytes_equal(range->high, buf_bytes(&f->end))) gap = &f->gaps[BACK];
     if (bytes_equal(range->low, buf_bytes(&f->name))) gap = &f->gaps[FRONT];
-    gap_set(gap, range);
-    count_key(g, f, range->low.len > range->high.len ? range->low : range->high);
-}
-
-static struct kept_gap *kept_of(struct kv_gap *gap)
-{
-    return CONTAINER_OF(gap, struct kept_gap, gap);
-}
-
-void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range,
-               enum kv_direction direction)
-{
-    struct kv_gap *gap;
-
-    for (size_t at = 0; (gap = kept_next(g, prefix, &at)) != NULL;) {
-        if (bytes_cmp(range->low, buf_bytes(&gap->low.key)) <= 0 &&
-            bytes_cmp(buf_bytes(&gap->high.key), range->high) <= 0)
-            break;
-    }
-    if (gap == NULL) {
-        struct kept_gap *k = &g->kept[g->kept_next++ % KEPT_MAX];
-
-        if (g->kept_count < KEPT_MAX) g->kept_count++;
-        k->place = place_of(g, name_of(prefix));
-        gap = &k->gap;
-    }
-    kept_of(gap)->is_forward = direction == KV_FORWARD;
     gap_set(gap, range);
 }
 
@@ -259,7 +173,8 @@ static void gap_put(struct kv_gap *gap, bool back, struct bytes key)
     if (low == 0) gap->low.kind = KV_END_KEY;
     if (high == 0) gap->high.kind = KV_END_KEY;
     if (low <= 0 || high >= 0) return;
-    end_set(back ? &gap->low : &gap->high, key, KV_END_KEY); /* G1 */
+    if (key.len > GAP_KEY_BYTES_MAX) gap->known = false;
+    else end_set(back ? &gap->low : &gap->high, key, KV_END_KEY); /* G1 */
 }
 
 void gaps_put(struct kv_gaps *g, struct bytes key)
@@ -269,10 +184,6 @@ void gaps_put(struct kv_gaps *g, struct bytes key)
     for (size_t i = 0; f != NULL && i < GAPS_COUNT; i++) {
         if (f->gaps[i].known) gap_put(&f->gaps[i], i == BACK, key);
     }
-    if (f != NULL) count_key(g, f, key);
-    struct kv_gap *gap;
-
-    for (size_t at = 0; (gap = kept_next(g, key, &at)) != NULL;) gap_put(gap, kept_of(gap)->is_forward, key);
 }
 
 static void gap_deleted(struct kv_gap *gap, struct bytes key) /* G2 */
@@ -288,9 +199,6 @@ void gaps_deleted(struct kv_gaps *g, struct bytes key)
     for (size_t i = 0; f != NULL && i < GAPS_COUNT; i++) {
         if (f->gaps[i].known) gap_deleted(&f->gaps[i], key);
     }
-    struct kv_gap *gap;
-
-    for (size_t at = 0; (gap = kept_next(g, key, &at)) != NULL;) gap_deleted(gap, key);
 }
 
 void gaps_each(const struct kv_gaps *g, gaps_each_fn each, void *ctx)
@@ -302,5 +210,4 @@ void gaps_each(const struct kv_gaps *g, gaps_each_fn each, void *ctx)
             if (f->gaps[k].known) each(ctx, &f->gaps[k]);
         }
     }
-    for (size_t i = 0; i < g->kept_count; i++) each(ctx, &g->kept[i].gap);
 }

@@ -1,11 +1,8 @@
-/* gaps.h -- inside of an overlay: stretches of keys that are known to be empty. For
+/* gaps.h -- a cache of an overlay's latest seeks: ranges of keys that are known to be empty. For
  * core/kv/ only.
  *
- * A queue asks for its first element again and again. What was taken before has left marks
- * of its deletion, thousands of them at times, in the overlays and in RocksDB, and a seek
- * that walked over all of them each time would make each take dearer than the one before:
- * behind 9,000 marks 6 ms, where it takes 1 us.
- * So what seeks have passed is remembered, until a key is put there:
+ * A lock or a queue asks for its first and last element again and again. The cache answers such
+ * seeks without asking RocksDB. It may forget anything: runs.h keeps what was expensive to find.
  *
  *     /queue/         first element       last element         the family's end
  *       |---- front ------->|                  |------- back ------->|
@@ -15,8 +12,6 @@
  *
  * A FAMILY is what is asked for together: the children of one node, or all cells of another
  * kind (kv.h). It has three gaps: at its front, at its back, and the most recent elsewhere.
- * The gaps of the latest paused seeks (pause.h) are kept apart, where ordinary seeks cannot
- * displace them.
  *
  * Invariants: G1 no key lies strictly between the ends of a gap. G2 an end is a key itself,
  * or is free, or nobody has looked. G3 a gap does not reach beyond its family. Families
@@ -25,6 +20,8 @@
 #define CORE_KV_GAPS_H
 
 #include "core/kv/kv.h"
+
+enum { GAP_KEY_BYTES_MAX = 256 }; /* longer ends are not cached, which bounds the memory */
 
 enum kv_end_kind { KV_END_UNKNOWN = 0, KV_END_KEY, KV_END_FREE };
 
@@ -61,9 +58,6 @@ struct kv_gap_range {
     enum kv_end_kind low_kind, high_kind;
 };
 void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range);
-/* The same for a paused seek. It replaces a kept gap that it covers, or else the oldest. */
-void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range,
-               enum kv_direction direction);
 
 /* The key is there from now on; it is there no more. */
 void gaps_put(struct kv_gaps *g, struct bytes key);

@@ -455,6 +455,7 @@ void kv_overlay_move(struct kv_overlay *from, struct kv_overlay *to, uint64_t st
         LIST_EACH_SAFE(at, after, &from->by_stamp) move_entry(&m, entry_of_stamp(at));
     }
     overlay_empty(from);
+    seek_forget(from);
 }
 
 void kv_overlay_hand(struct kv_overlay *from, struct kv_overlay *to)
@@ -545,6 +546,7 @@ void kv_overlay_init(struct kv_overlay *o, struct kv_view *below, uint64_t seed)
 void kv_overlay_remember(struct kv_overlay *o)
 {
     if (o->gaps == NULL) o->gaps = gaps_new(o->view.seed);
+    o->keeps_runs = true;
 }
 
 void kv_overlay_stop_remembering(struct kv_overlay *o)
@@ -552,6 +554,7 @@ void kv_overlay_stop_remembering(struct kv_overlay *o)
     seek_forget(o);
     gaps_free(o->gaps);
     o->gaps = NULL;
+    o->keeps_runs = false;
 }
 
 void kv_overlay_fini(struct kv_overlay *o)

@@ -43,7 +43,6 @@ enum { KV_SLOW_SEEK_US = 5, KV_SLOW_SEEK_US_MAX = 20000 };
 struct kv_pause {
     uint64_t began_us, after_us; /* by kv_far.took_us; after 0: it does not pause */
     uint64_t slow_until_us;      /* it also pauses at this kv_far.slow_seeks_us, unless 0 */
-    bool is_second; /* slice */
     bool is_reached;             /* the key that a layer has just returned is where it paused */
 };
 
@@ -56,7 +55,9 @@ struct kv_far {
     /* Of slow seeks, without disk waits. No count shows the files, tombstones and large neighbors that they pass. */
     uint64_t slow_seeks_us;
     uint64_t slice_us; /* a setting of the lowest layer (pause.h); 0: no seek pauses */
-    uint64_t pauses;   /* that a layer has got from below */
+    uint64_t deleted;  /* keys that seeks have passed, in any layer */
+    /* The running seek needs no key beyond this one, so the lowest layer may pause there. Null: none. */
+    struct bytes limit;
     struct kv_pause pause;
 };
 
@@ -157,6 +158,10 @@ struct kv_overlay {
     struct list loose[2];  /* the others, by kv_loose */
     struct list by_stamp;  /* the same entries in the order of their newest change */
     struct kv_gaps *gaps;  /* kv_overlay_remember() */
+    /* Seeks record the runs of deleted keys that they pass (runs.h). It needs K5, and costs nothing
+     * until there is such a run, so it also suits a short-lived overlay. */
+    bool keeps_runs;
+    struct kv_overlay *runs;
     /* Set it for a long-lived overlay that remembers. A seek then copies the view's 'q' keys once. */
     bool indexes_quotas;
     bool pauses; /* a seek may pause among its deletions; only if it outlives a retry, and remembers */
@@ -165,8 +170,8 @@ struct kv_overlay {
 
 void kv_overlay_init(struct kv_overlay *o, struct kv_view *below, uint64_t seed);
 void kv_overlay_fini(struct kv_overlay *o);
-/* Seeks remember from now on where there is nothing, so that each deletion is passed once
- * (gaps.h). K5: its view changes only by its own changes; what leaves it, by being handed
+/* From now on, seeks cache their answers (gaps.h) and keep runs.
+ * K5: its view changes only by its own changes; what leaves it, by being handed
  * on, moved or forgotten, is the same below by then. A cleared one begins anew. */
 void kv_overlay_remember(struct kv_overlay *o);
 void kv_overlay_stop_remembering(struct kv_overlay *o);

@@ -33,14 +33,12 @@ static bool pausable_seek(struct kv_view *v, struct bytes prefix, struct bytes f
     if (!*p->is_paused &&
         (p->slow_until_us == 0 || kv_slow_seeks_us(v) <= p->slow_until_us)) {
         struct kv_far none = { 0 }, *far = v->far != NULL ? v->far : &none;
-        const uint64_t pauses = far->pauses;
 
         far->pause.slow_until_us = p->slow_until_us;
         const enum kv_step step =
             kv_seek_step(p->below, prefix, from, direction, p->tries, key);
 
-        /* A nearer key in memory may hide a pause, and each such key would take another slice. */
-        if (step != KV_PAUSED && far->pauses == pauses) return step == KV_FOUND;
+        if (step != KV_PAUSED) return step == KV_FOUND;
     }
     *p->is_paused = true;
     buf_clear(key);

@@ -2,7 +2,7 @@
  *
  * A seek passes every deleted key before the next live one. Until a compaction, there is no limit
  * on their number or on the size of their old values. So a seek on behalf of a client pauses after
- * `kv_far.slice_us`. The applied overlay remembers how far it came (gaps.h), and the same seek
+ * `kv_far.slice_us`. The applied overlay remembers how far it came (runs.h), and the same seek
  * continues there. Pure: the lowest layer measures the time. */
 #ifndef CORE_KV_PAUSE_H
 #define CORE_KV_PAUSE_H
@@ -22,7 +22,7 @@ enum kv_step {
 };
 
 /* As kv_seek(). `tries` counts the earlier attempts of the caller's work. The slice grows with them,
- * so that work ends even if it needs more gaps than are remembered. */
+ * so that work ends even if it needs more runs than are remembered. */
 enum kv_step kv_seek_step(struct kv_view *v, struct bytes prefix, struct bytes from,
                           enum kv_direction direction, uint32_t tries, struct buf *key);
 

@@ -5,9 +5,11 @@
 #include "core/base/check.h"
 #include "core/kv/gaps.h"
 #include "core/kv/order.h"
+#include "core/kv/runs.h"
 
 enum { FEW = 16 }; /* loose entries for which no memory is asked */
 enum { MARKS_OF_A_US = 4 };
+enum { US_OF_A_CREDIT = 8 }; /* a few deleted keys are slow to pass, too, if their values were large */
 
 static void order_loose(struct kv_overlay *o, struct list *loose)
 {
@@ -52,11 +54,6 @@ enum merge_end {
     MERGE_NONE_WITHIN, /* up to and with the limit */
 };
 
-static bool is_paused(const struct kv_overlay *o)
-{
-    return o->view.far != NULL && o->view.far->pause.is_reached;
-}
-
 /* Counts a deletion that a seek has passed. Returns true if the seek must pause there. The slice
  * begins again in a layer whose deletions a retry would pass once more. Those count as slow instead. */
 static bool pass_mark(struct kv_overlay *o)
@@ -65,6 +62,7 @@ static bool pass_mark(struct kv_overlay *o)
 
     o->marks_passed++;
     if (far == NULL) return false;
+    far->deleted++;
     if (o->marks_passed % MARKS_OF_A_US == 0) far->took_us++;
     if (far->pause.after_us == 0) return false;
     const uint64_t us = far->took_us - far->pause.began_us;
@@ -81,12 +79,9 @@ static bool is_beyond(struct bytes key, struct bytes limit, enum kv_direction di
     return direction == KV_FORWARD ? bytes_cmp(key, limit) > 0 : bytes_cmp(key, limit) < 0;
 }
 
-/* What is asked for together stands in one family; a walk of the whole state does not. */
-static bool is_remembered(const struct kv_overlay *o, struct bytes prefix)
-{
-    return o->gaps != NULL && gaps_family(prefix) > 0;
-}
-
+static enum merge_end seek_within(struct kv_overlay *o, struct bytes prefix, struct bytes from,
+                                  struct bytes limit, enum kv_direction direction,
+                                  struct buf *key);
 static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct bytes from,
                             struct bytes limit, enum kv_direction direction, struct buf *key);
 
@@ -109,20 +104,35 @@ static enum merge_end metered_merge(struct kv_overlay *o, struct bytes prefix, s
     return end;
 }
 
+/* Asks a view that is no overlay. */
+static enum merge_end view_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                                struct bytes limit, enum kv_direction direction, struct buf *key)
+{
+    struct kv_far *far = v->far;
+
+    if (far == NULL) return kv_seek(v, prefix, from, direction, key) ? MERGE_FOUND : MERGE_NONE;
+    far->limit = limit;
+    const bool found = kv_seek(v, prefix, from, direction, key);
+
+    far->limit = (struct bytes){ 0 };
+    if (!found) return MERGE_NONE;
+    if (!far->pause.is_reached) return MERGE_FOUND;
+    far->pause.is_reached = false; /* a layer above may have a nearer key */
+    return MERGE_PAUSED;
+}
+
 static enum merge_end below_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
                                  struct bytes limit, enum kv_direction direction, struct buf *key)
 {
-    struct kv_overlay *lower = (struct kv_overlay *) o->below;
-
     buf_clear(key);
     if (o->below == NULL) return MERGE_NONE;
-    if (o->below->seek == overlay_seek && !is_remembered(lower, prefix))
-        return metered_merge(lower, prefix, from, limit, direction, key);
-    if (!kv_seek(o->below, prefix, from, direction, key)) return MERGE_NONE;
-    if (!is_paused(o)) return MERGE_FOUND;
-    o->view.far->pause.is_reached = false; /* this layer may have a nearer key */
-    o->view.far->pauses++;
-    return MERGE_PAUSED;
+    const enum merge_end end =
+        o->below->seek == overlay_seek
+            ? seek_within((struct kv_overlay *) o->below, prefix, from, limit, direction, key)
+            : view_seek(o->below, prefix, from, limit, direction, key);
+
+    return end == MERGE_PAUSED && is_beyond(buf_bytes(key), limit, direction) ? MERGE_NONE_WITHIN
+                                                                              : end;
 }
 
 /* `key` holds the nearest key from below until an own one turns out to be nearer. The layers below
@@ -155,25 +165,22 @@ static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct by
     }
 }
 
-static bool merged_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
-                        enum kv_direction direction, struct buf *key)
+/* Without gaps, runs or pauses. */
+static bool plain_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
+                       struct buf *key)
 {
-    const enum merge_end end = metered_merge(o, prefix, from, (struct bytes){ 0 }, direction, key);
-
-    if (end == MERGE_PAUSED) o->view.far->pause.is_reached = true;
-    return end == MERGE_FOUND || end == MERGE_PAUSED;
+    return merge(o, prefix, from, (struct bytes){ 0 }, KV_FORWARD, key) == MERGE_FOUND;
 }
 
 /* -- Remembering ---------------------------------------------------------------------- */
 
-/* What is asked, and where the seek stands on its way through the gaps. */
+/* What is asked, and where the seek stands. */
 struct kv_search {
     struct kv_overlay *o;
-    struct bytes prefix;
+    struct bytes prefix, limit;
     enum kv_direction direction;
-    struct buf start; /* all between here ... */
-    struct buf at;    /* ... and here is empty */
-    enum kv_end_kind start_kind, at_kind;
+    struct kv_end start, at; /* no key lies between these */
+    bool has_met_run;
 };
 
 static struct kv_end *end_ahead(const struct kv_search *s, struct kv_gap *gap)
@@ -181,136 +188,176 @@ static struct kv_end *end_ahead(const struct kv_search *s, struct kv_gap *gap)
     return s->direction == KV_FORWARD ? &gap->high : &gap->low;
 }
 
-static struct kv_end *end_behind(const struct kv_search *s, struct kv_gap *gap)
+static void end_set(struct kv_end *end, struct bytes key, enum kv_end_kind kind)
 {
-    return s->direction == KV_FORWARD ? &gap->low : &gap->high;
+    buf_set(&end->key, key);
+    end->kind = kind;
 }
 
-static void stand_at(struct kv_search *s, struct bytes key, enum kv_end_kind kind)
+static struct kv_gap *gap_at(const struct kv_search *s, struct bytes from)
 {
-    buf_set(&s->at, key);
-    s->at_kind = kind;
+    return s->o->gaps == NULL ? NULL : gaps_find(s->o->gaps, s->prefix, from, s->direction);
 }
 
-static void start_at(struct kv_search *s, struct bytes key, enum kv_end_kind kind)
-{
-    buf_set(&s->start, key);
-    s->start_kind = kind;
-}
-
-enum seek_verdict { FOUND, NONE, GO_ON };
-
-/* What this end of a gap says to who has come through the gap. */
-static enum seek_verdict verdict_of(const struct kv_search *s, struct kv_end *end)
+/* The result of a seek that has come to this end of an empty range. NONE_WITHIN: it goes on. */
+static enum merge_end arrive(const struct kv_search *s, struct kv_end *end)
 {
     struct bytes key = buf_bytes(&end->key), value;
 
-    if (!bytes_begin_with(key, s->prefix))
-        return NONE; /* all further keys are as far away */
-    if (end->kind == KV_END_UNKNOWN) {
+    if (!bytes_begin_with(key, s->prefix)) return MERGE_NONE; /* nor does any further key */
+    if (end->kind == KV_END_UNKNOWN)
         end->kind = kv_get(&s->o->view, key, &value) ? KV_END_KEY : KV_END_FREE; /* G2 */
-    }
-    if (end->kind == KV_END_KEY) return FOUND;
-    return s->direction == KV_BACKWARD && bytes_equal(key, s->prefix) ? NONE : GO_ON;
+    if (end->kind == KV_END_KEY) return MERGE_FOUND;
+    return s->direction == KV_BACKWARD && bytes_equal(key, s->prefix) ? MERGE_NONE
+                                                                      : MERGE_NONE_WITHIN;
 }
 
-/* On through the gaps that begin where it stands. */
-static enum seek_verdict pass_gaps(struct kv_search *s)
+static enum merge_end pass_gap(struct kv_search *s, struct kv_gap *gap)
 {
-    enum seek_verdict verdict = GO_ON;
+    struct kv_end *ahead = end_ahead(s, gap);
+    const enum merge_end end = arrive(s, ahead);
 
-    while (verdict == GO_ON) {
-        struct kv_gap *gap =
-            gaps_find(s->o->gaps, s->prefix, buf_bytes(&s->at), s->direction);
-
-        if (gap == NULL) return GO_ON;
-        verdict = verdict_of(s, end_ahead(s, gap));
-        stand_at(s, buf_bytes(&end_ahead(s, gap)->key), end_ahead(s, gap)->kind);
-    }
-    return verdict;
+    end_set(&s->at, buf_bytes(&ahead->key), ahead->kind);
+    return end;
 }
 
-/* On through what nobody has passed since. */
-static bool pass_unknown(struct kv_search *s, struct buf *key)
+/* There may be many runs in a row, so each further one counts as a deletion. */
+static enum merge_end pass_run(struct kv_search *s, struct bytes far_end)
 {
-    bool found = merged_seek(s->o, s->prefix, buf_bytes(&s->at), s->direction, key);
+    const bool is_first = !s->has_met_run;
 
-    if (found) {
-        stand_at(s, buf_bytes(key), is_paused(s->o) ? KV_END_UNKNOWN : KV_END_KEY);
+    end_set(&s->at, far_end, KV_END_UNKNOWN);
+    s->has_met_run = true;
+    const enum merge_end end = arrive(s, &s->at);
+
+    return end == MERGE_NONE_WITHIN && !is_first && pass_mark(s->o) ? MERGE_PAUSED : end;
+}
+
+/* Asks the layers, up to and with `limit`. */
+static enum merge_end pass_unknown(struct kv_search *s, struct bytes limit, struct buf *key)
+{
+    const enum merge_end end =
+        metered_merge(s->o, s->prefix, buf_bytes(&s->at.key), limit, s->direction, key);
+
+    if (end == MERGE_NONE_WITHIN) {
+        end_set(&s->at, limit, KV_END_FREE);
+    } else if (end != MERGE_NONE) {
+        end_set(&s->at, buf_bytes(key), end == MERGE_FOUND ? KV_END_KEY : KV_END_UNKNOWN);
     } else if (s->direction == KV_FORWARD) {
-        kv_prefix_end(s->prefix, &s->at);
-        s->at_kind = KV_END_UNKNOWN;
+        kv_prefix_end(s->prefix, &s->at.key);
+        s->at.kind = KV_END_UNKNOWN;
     } else {
-        stand_at(s, s->prefix, KV_END_FREE); /* it would have been found itself */
+        end_set(&s->at, s->prefix, KV_END_FREE); /* it would have been found itself */
     }
-    return found;
+    return end;
 }
 
-static void learn(const struct kv_search *s)
+/* Passes one gap, one run, or what lies before the next run. */
+static enum merge_end advance(struct kv_search *s, struct buf *key)
 {
-    struct bytes start = buf_bytes(&s->start), at = buf_bytes(&s->at);
-    struct kv_gap_range range = { start, at, s->start_kind, s->at_kind };
+    const bool is_forward = s->direction == KV_FORWARD;
+    const struct bytes at = buf_bytes(&s->at.key);
+    struct kv_gap *gap = gap_at(s, at);
+    struct kv_run run;
 
-    if (bytes_equal(start, at)) return;
-    if (s->direction == KV_BACKWARD) {
-        range = (struct kv_gap_range){ at, start, s->at_kind, s->start_kind };
-    }
-    gaps_learn(s->o->gaps, s->prefix, &range);
-    if (s->o->pauses && is_paused(s->o)) gaps_keep(s->o->gaps, s->prefix, &range, s->direction);
+    if (gap != NULL) return pass_gap(s, gap);
+    if (s->o->runs == NULL || !runs_next(s->o->runs, at, s->direction, &run))
+        return pass_unknown(s, s->limit, key);
+    const struct bytes near_end = is_forward ? run.low : run.high;
+
+    if (!is_beyond(near_end, at, s->direction))
+        return pass_run(s, is_forward ? run.high : run.low);
+    if (!bytes_begin_with(near_end, s->prefix) || is_beyond(near_end, s->limit, s->direction))
+        return pass_unknown(s, s->limit, key);
+    const enum merge_end end = pass_unknown(s, near_end, key);
+
+    s->has_met_run |= end == MERGE_NONE_WITHIN;
+    return end;
 }
 
-/* A seek that pauses inside a known gap has made no progress. That happens after a key has come and
- * gone in front of a kept gap, which may happen before each retry. The key at which it paused may
- * be live, and must not be passed then. */
-static bool takes_second_slice(struct kv_search *s)
+static struct kv_overlay *index_new(const struct kv_overlay *o)
 {
-    struct kv_far *far = s->o->view.far;
-    struct bytes value;
+    struct kv_overlay *index = mem_alloc(sizeof *index);
 
-    if (!s->o->pauses || far->pause.is_second ||
-        gaps_find(s->o->gaps, s->prefix, buf_bytes(&s->at), s->direction) == NULL ||
-        kv_get(&s->o->view, buf_bytes(&s->at), &value))
-        return false;
-    far->pause.is_second = true;
-    far->pause.is_reached = false;
-    far->pause.began_us = far->took_us;
-    return true;
+    kv_overlay_init(index, NULL, o->view.seed);
+    return index;
+}
+
+static void index_free(struct kv_overlay **index)
+{
+    if (*index == NULL) return;
+    kv_overlay_fini(*index);
+    free(*index);
+    *index = NULL;
+}
+
+/* What all seeks have cost so far, in deleted keys. */
+static uint64_t effort(const struct kv_overlay *o)
+{
+    const struct kv_far *far = o->view.far;
+
+    if (far == NULL) return o->marks_passed;
+    return far->deleted + (far->took_us - far->waited_us) / US_OF_A_CREDIT;
+}
+
+static void learn(const struct kv_search *s, uint64_t cost)
+{
+    const bool is_forward = s->direction == KV_FORWARD;
+    const struct kv_end *low = is_forward ? &s->start : &s->at;
+    const struct kv_end *high = is_forward ? &s->at : &s->start;
+    const struct kv_gap_range range = { buf_bytes(&low->key), buf_bytes(&high->key), low->kind,
+                                        high->kind };
+    struct kv_overlay *o = s->o;
+
+    if (bytes_equal(range.low, range.high)) return;
+    if (o->gaps != NULL) gaps_learn(o->gaps, s->prefix, &range);
+    if (cost < RUN_DELETED_MIN && !s->has_met_run) return;
+    if (o->runs == NULL) o->runs = index_new(o);
+    runs_add(o->runs, (struct kv_run){ .low = range.low, .high = range.high, .credit = cost });
 }
 
 /* `gap`, or NULL, is the one in which it begins. */
-static bool search_on(struct kv_search *s, struct bytes from, struct kv_gap *gap,
-                      struct buf *key)
+static enum merge_end search(struct kv_search *s, struct bytes from, struct kv_gap *gap,
+                             struct buf *key)
 {
-    if (gap == NULL) {
-        start_at(s, from, KV_END_UNKNOWN);
-        stand_at(s, from, KV_END_UNKNOWN);
-    } else {
-        start_at(s, buf_bytes(&end_behind(s, gap)->key), end_behind(s, gap)->kind);
-        stand_at(s, buf_bytes(&end_ahead(s, gap)->key), end_ahead(s, gap)->kind);
-    }
-    bool found;
+    const struct kv_end *behind = gap == NULL                  ? NULL
+                                  : s->direction == KV_FORWARD ? &gap->low
+                                                               : &gap->high;
+    const uint64_t before = effort(s->o);
+    enum merge_end end;
 
-    do {
-        const enum seek_verdict verdict = pass_gaps(s);
-
-        found = verdict == GO_ON ? pass_unknown(s, key) : verdict == FOUND;
-        if (verdict == FOUND) buf_set(key, buf_bytes(&s->at));
-    } while (is_paused(s->o) && takes_second_slice(s));
-    learn(s);
-    buf_fini(&s->start);
-    buf_fini(&s->at);
-    return found;
+    if (behind == NULL) end_set(&s->start, from, KV_END_UNKNOWN);
+    else end_set(&s->start, buf_bytes(&behind->key), behind->kind);
+    end_set(&s->at, from, KV_END_UNKNOWN);
+    do end = advance(s, key);
+    while (end == MERGE_NONE_WITHIN &&
+           (s->limit.ptr == NULL || is_beyond(s->limit, buf_bytes(&s->at.key), s->direction)));
+    /* A paused seek must not lose its progress, however little that is. */
+    learn(s, effort(s->o) - before + (end == MERGE_PAUSED ? RUN_DELETED_MIN : 0));
+    buf_clear(key);
+    if (end == MERGE_FOUND || end == MERGE_PAUSED) buf_put_bytes_raw(key, buf_bytes(&s->at.key));
+    buf_fini(&s->start.key);
+    buf_fini(&s->at.key);
+    return end;
 }
 
-static bool remembering_seek(struct kv_search *s, struct bytes from, struct buf *key)
+static enum merge_end remembering_seek(struct kv_search *s, struct bytes from, struct buf *key)
 {
-    struct kv_gap *gap = gaps_find(s->o->gaps, s->prefix, from, s->direction);
-    enum seek_verdict verdict = gap == NULL ? GO_ON : verdict_of(s, end_ahead(s, gap));
+    struct kv_gap *gap = gap_at(s, from);
+    const enum merge_end end = gap == NULL ? MERGE_NONE_WITHIN : arrive(s, end_ahead(s, gap));
 
-    if (verdict == GO_ON) return search_on(s, from, gap, key);
+    if (end == MERGE_NONE_WITHIN) return search(s, from, gap, key);
     buf_clear(key);
-    if (verdict == FOUND) buf_put_bytes_raw(key, buf_bytes(&end_ahead(s, gap)->key));
-    return verdict == FOUND;
+    if (end == MERGE_FOUND) buf_put_bytes_raw(key, buf_bytes(&end_ahead(s, gap)->key));
+    return end;
+}
+
+/* An overlay with nothing but runs is short-lived, and mostly has none. Until it has enough
+ * changes to make one, its seeks cost no more than a merge. */
+static bool is_remembered(const struct kv_overlay *o, struct bytes prefix)
+{
+    return (o->gaps != NULL || (o->keeps_runs && o->count >= RUN_DELETED_MIN)) &&
+           gaps_family(prefix) > 0; /* a walk of the whole state is in no family */
 }
 
 static bool is_of_quota(struct bytes key)
@@ -318,17 +365,16 @@ static bool is_of_quota(struct bytes key)
     return key.len > 0 && key.ptr[0] == 'q';
 }
 
-/* Every server seeks among the quotas while it applies a change, where no meter can stop it, and
- * users can defeat the gaps. There are few quotas, so a copy of their keys avoids all marks. */
+/* Every change below a quota seeks among the quotas, from anywhere. There are few of them, so a copy
+ * of their keys answers without RocksDB. */
 static struct kv_view *quota_keys_of(struct kv_overlay *o)
 {
     struct buf from = { 0 }, key = { 0 };
 
     if (o->quota_keys != NULL) return &o->quota_keys->view;
-    o->quota_keys = mem_alloc(sizeof *o->quota_keys);
-    kv_overlay_init(o->quota_keys, NULL, o->view.seed);
+    o->quota_keys = index_new(o);
     buf_put_u8(&from, 'q');
-    while (merged_seek(o, BYTES_LIT("q"), buf_bytes(&from), KV_FORWARD, &key)) {
+    while (plain_seek(o, BYTES_LIT("q"), buf_bytes(&from), &key)) {
         kv_put(o->quota_keys, buf_bytes(&key), BYTES_LIT(""), 0);
         buf_set(&from, buf_bytes(&key));
     }
@@ -337,19 +383,30 @@ static struct kv_view *quota_keys_of(struct kv_overlay *o)
     return &o->quota_keys->view;
 }
 
+static enum merge_end seek_within(struct kv_overlay *o, struct bytes prefix, struct bytes from,
+                                  struct bytes limit, enum kv_direction direction, struct buf *key)
+{
+    if (!is_remembered(o, prefix)) return metered_merge(o, prefix, from, limit, direction, key);
+    if (o->indexes_quotas && is_of_quota(prefix))
+        return kv_seek(quota_keys_of(o), prefix, from, direction, key) ? MERGE_FOUND : MERGE_NONE;
+    struct kv_search s = { .o = o, .prefix = prefix, .limit = limit, .direction = direction };
+
+    return remembering_seek(&s, from, key);
+}
+
 bool overlay_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
                   enum kv_direction direction, struct buf *key)
 {
-    struct kv_overlay *o = (struct kv_overlay *)v;
-    struct kv_search s = { .o = o, .prefix = prefix, .direction = direction };
+    const enum merge_end end =
+        seek_within((struct kv_overlay *) v, prefix, from, (struct bytes){ 0 }, direction, key);
 
-    if (!is_remembered(o, prefix)) return merged_seek(o, prefix, from, direction, key);
-    if (o->indexes_quotas && is_of_quota(prefix)) return kv_seek(quota_keys_of(o), prefix, from, direction, key);
-    return remembering_seek(&s, from, key);
+    if (end == MERGE_PAUSED) v->far->pause.is_reached = true;
+    return end == MERGE_FOUND || end == MERGE_PAUSED;
 }
 
 void seek_note(struct kv_overlay *o, struct bytes key, bool there)
 {
+    if (o->runs != NULL && there) runs_split(o->runs, key);
     if (o->gaps == NULL) return;
     if (o->quota_keys != NULL && is_of_quota(key)) {
         if (there) kv_put(o->quota_keys, key, BYTES_LIT(""), 0);
@@ -363,11 +420,10 @@ void seek_note(struct kv_overlay *o, struct bytes key, bool there)
 
 void seek_forget(struct kv_overlay *o)
 {
+    index_free(&o->runs);
     if (o->gaps == NULL) return;
     gaps_clear(o->gaps);
-    if (o->quota_keys != NULL) kv_overlay_fini(o->quota_keys);
-    free(o->quota_keys);
-    o->quota_keys = NULL;
+    index_free(&o->quota_keys);
 }
 
 /* -- Checking ------------------------------------------------------------------------- */
@@ -381,20 +437,35 @@ static void check_end(struct kv_overlay *o, const struct kv_end *end)
           (end->kind == KV_END_KEY)); /* G2 */
 }
 
-static void check_gap(void *ctx, const struct kv_gap *gap)
+static void check_empty(struct kv_overlay *o, struct bytes low, struct bytes high)
 {
-    struct kv_overlay *o = ctx;
     struct buf next = { 0 };
 
-    check_end(o, &gap->low);
-    check_end(o, &gap->high);
-    if (merged_seek(o, (struct bytes){ 0 }, buf_bytes(&gap->low.key), KV_FORWARD, &next)) {
-        CHECK(bytes_cmp(buf_bytes(&next), buf_bytes(&gap->high.key)) >= 0); /* G1 */
-    }
+    if (plain_seek(o, (struct bytes){ 0 }, low, &next))
+        CHECK(bytes_cmp(buf_bytes(&next), high) >= 0); /* G1, R1 */
     buf_fini(&next);
+}
+
+static void check_gap(void *ctx, const struct kv_gap *gap)
+{
+    check_end(ctx, &gap->low);
+    check_end(ctx, &gap->high);
+    check_empty(ctx, buf_bytes(&gap->low.key), buf_bytes(&gap->high.key));
+}
+
+static void check_runs(struct kv_overlay *o)
+{
+    struct bytes end = BYTES_LIT("");
+    struct kv_run run;
+
+    for (; runs_next(o->runs, end, KV_FORWARD, &run); end = run.high) {
+        CHECK(bytes_cmp(end, run.low) <= 0); /* R2 */
+        check_empty(o, run.low, run.high);
+    }
 }
 
 void seek_check(struct kv_overlay *o)
 {
     if (o->gaps != NULL) gaps_each(o->gaps, check_gap, o);
+    if (o->runs != NULL) check_runs(o);
 }

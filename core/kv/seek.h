@@ -1,7 +1,7 @@
 /* seek.h -- inside of an overlay: the next key of its view. For core/kv/ only.
  *
- * The own changes are merged with what is below. An overlay that remembers asks its gaps
- * first, and tells them what it found (gaps.h). */
+ * The own changes are merged with what is below. An overlay that remembers jumps over the ranges
+ * that it knows to be empty, and records what it has found (gaps.h, runs.h). */
 #ifndef CORE_KV_SEEK_H
 #define CORE_KV_SEEK_H
 
@@ -24,7 +24,7 @@ void overlay_order(struct kv_overlay *o, struct bytes prefix);
 void seek_note(struct kv_overlay *o, struct bytes key, bool there);
 void seek_forget(struct kv_overlay *o);
 
-/* G1 and G2 of gaps.h. */
+/* G1 and G2 of gaps.h, R1 and R2 of runs.h. */
 void seek_check(struct kv_overlay *o);
 
 #endif

@@ -203,31 +203,9 @@ struct session_drops machine_record(struct kv_overlay *o, const struct txn *t, u
                           is_pending ? SESSION_PENDING : SESSION_APPLIED);
 }
 
-/* A seek passes the marks of deleted nodes once (core/kv/gaps.h). The leader has passed those of
- * a directory that is emptied in steps; another replica would leave all of them to the first
- * client who lists it, 100 ms for 100,000. So it passes those of each step, as far as the deletes
- * have paid for that: a client can make the gaps forget the marks. */
-static void pass_marks(struct machine *m, struct bytes deleted)
-{
-    enum { PAID_US = 4 * END_STEP_NODES_MAX };
-    struct kv_view *v = &m->applied->view;
-    const struct bytes parent = path_parent(deleted);
-    const uint64_t began_us = kv_took_us(v);
-    struct kv_pausable pausable;
-    bool is_paused = false;
-    struct node n;
-
-    m->marks_debt_us -= m->marks_debt_us < PAID_US ? m->marks_debt_us : PAID_US;
-    if (m->marks_debt_us > 0 || !node_find(v, parent, &n) || n.children == 0) return;
-    (void) node_child_next(kv_pausable_init(&pausable, v, 0, &is_paused), parent, BYTES_LIT(""),
-                           KV_FORWARD, &m->scratch);
-    m->marks_debt_us = kv_took_us(v) - began_us;
-}
-
 static void apply_ops(struct machine *m, struct tree_context *c, struct bytes ops)
 {
     struct reader r = reader_of(ops);
-    uint32_t deletes = 0;
     struct op op;
 
     while (reader_left(&r) > 0) {
@@ -240,7 +218,6 @@ static void apply_ops(struct machine *m, struct tree_context *c, struct bytes op
         case OP_QUOTA:
             pins_before_op(&m->pins, &op, c->zxid);
             tree_apply(m->applied, c, &op);
-            if (op.kind == OP_DELETE && ++deletes == END_STEP_NODES_MAX) pass_marks(m, op.path);
             break;
         case OP_SESSION_OPEN:
         case OP_SESSION_CLOSE:

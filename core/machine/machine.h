@@ -55,7 +55,6 @@ struct machine {
     uint64_t cost;              /* likewise: of applying it (core/tree/tx_meter.h) */
     struct pins pins;           /* of the listings that this server is serving */
     struct buf scratch;
-    uint64_t marks_debt_us; /* see pass_marks() */
 };
 
 /* One transaction that was applied. `result` is what is stored for it, also for a repeated

@@ -17,10 +17,11 @@ static void load(struct quota_filter *r, struct rocks *rocks, uint64_t seed)
 {
     const struct bytes prefix = BYTES_LIT("q");
     struct buf at = { 0 }, next = { 0 };
+    struct rocks_effort unlimited = { .until_us = UINT64_MAX };
 
     kv_overlay_init(&r->keys, NULL, seed);
     buf_put_bytes_raw(&at, prefix);
-    while (rocks_seek(rocks, prefix, buf_bytes(&at), KV_FORWARD, UINT64_MAX, &next) ==
+    while (rocks_seek(rocks, prefix, buf_bytes(&at), KV_FORWARD, &unlimited, &next) ==
            KV_FOUND) {
         kv_put(&r->keys, buf_bytes(&next), BYTES_LIT(""), 0);
         buf_clear(&at);

@@ -101,10 +101,17 @@ void rocks_claim_space(struct rocks *r, _Atomic uint64_t *claim);
 
 /* The value is pinned: release it with rocksdb_pinnableslice_destroy(). NULL: none. */
 rocksdb_pinnableslice_t *rocks_get(struct rocks *r, struct bytes key, struct bytes *value);
-/* As in pause.h; it may pause from `until_us` on, by CLOCK_MONOTONIC. Sees what was written before
- * the last rocks_refresh() at least. */
+
+struct rocks_effort {
+    uint64_t until_us;  /* the seek may pause from then on, by CLOCK_MONOTONIC */
+    struct bytes limit; /* it may also pause beyond this key, unless that is null */
+    uint64_t deleted;   /* the seek adds about the number of tombstones that it has passed */
+};
+
+/* As in pause.h. Sees what was written before the last rocks_refresh() at least. */
 enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
-                        enum kv_direction direction, uint64_t until_us, struct buf *key);
+                        enum kv_direction direction, struct rocks_effort *effort,
+                        struct buf *key);
 /* For threads beside the one that reads: reads a cell, or up to `count` behind `from` that
  * start with `prefix`, and forgets them. They are in memory then, for a while. The first
  * returns the cell's size. The second may stop among deleted keys, at `stop`, and then returns

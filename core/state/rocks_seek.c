@@ -107,19 +107,27 @@ static void iterator_make(struct rocks *r, struct bytes prefix, uint64_t skipped
     r->iterator = rocksdb_create_iterator(r->db, r->listing);
 }
 
+static bool is_past_limit(const struct rocks_effort *effort, const struct buf *at,
+                          enum kv_direction direction)
+{
+    return effort->limit.ptr != NULL && is_beyond(buf_bytes(at), effort->limit, direction);
+}
+
 /* `at` is where it begins, at or beyond `from`, and follows the iterator's stops. */
 static enum kv_step iterator_search(struct rocks *r, struct bytes prefix, struct bytes from,
-                                    enum kv_direction direction, uint64_t until_us,
-                                    struct buf *at)
+                                    enum kv_direction direction,
+                                    struct rocks_effort *effort, struct buf *at)
 {
     enum kv_step step = iterator_move(r, from, buf_bytes(at), direction);
     struct buf stop = { 0 };
 
     for (uint64_t skipped_max = SKIPPED_MAX; step == KV_PAUSED;) {
+        effort->deleted += skipped_max;
         if (rocks_stopped_key(r->iterator, &stop) &&
             is_beyond(buf_bytes(&stop), buf_bytes(at), direction)) {
             buf_set(at, buf_bytes(&stop));
-            if (os_us(CLOCK_MONOTONIC) >= until_us) break;
+            if (is_past_limit(effort, at, direction) || os_us(CLOCK_MONOTONIC) >= effort->until_us)
+                break;
         } else {
             iterator_make(r, prefix,
                           skipped_max *= 2); /* as for a key with many versions */
@@ -131,14 +139,18 @@ static enum kv_step iterator_search(struct rocks *r, struct bytes prefix, struct
 }
 
 enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
-                        enum kv_direction direction, uint64_t until_us, struct buf *key)
+                        enum kv_direction direction, struct rocks_effort *effort,
+                        struct buf *key)
 {
     if (r->iterator == NULL || !bytes_equal(buf_bytes(&r->prefix), prefix))
         iterator_make(r, prefix, SKIPPED_MAX);
-    if (!iterator_is_next(r, from, direction)) {
-        if (!is_within_pause(r, from, direction)) buf_set(&r->reached, from);
+    const bool continues = is_within_pause(r, from, direction);
+
+    if (continues ? !is_past_limit(effort, &r->reached, direction)
+                  : !iterator_is_next(r, from, direction)) {
+        if (!continues) buf_set(&r->reached, from);
         r->is_paused =
-            iterator_search(r, prefix, from, direction, until_us, &r->reached) == KV_PAUSED;
+            iterator_search(r, prefix, from, direction, effort, &r->reached) == KV_PAUSED;
         r->sought_direction = direction;
         buf_set(&r->sought, from);
     }

@@ -96,9 +96,11 @@ static bool clean_seek(struct kv_view *v, struct bytes prefix, struct bytes from
 {
     struct state *s = CONTAINER_OF(v, struct state, clean);
     const uint64_t began_us = os_us(CLOCK_MONOTONIC), after_us = v->far->pause.after_us;
-    const enum kv_step step = rocks_seek(&s->rocks, prefix, from, direction,
-                                         after_us == 0 ? UINT64_MAX : began_us + after_us, key);
+    struct rocks_effort effort = { .until_us = after_us == 0 ? UINT64_MAX : began_us + after_us,
+                                   .limit = v->far->limit };
+    const enum kv_step step = rocks_seek(&s->rocks, prefix, from, direction, &effort, key);
 
+    v->far->deleted += effort.deleted;
     ahead_note_seek(&s->ahead, began_us);
     v->far->pause.is_reached = step == KV_PAUSED;
     return step != KV_NONE;

@@ -22,6 +22,7 @@ void tx_init(struct tx *t, struct kv_view *below, uint64_t seed)
 {
     *t = (struct tx){ 0 };
     kv_overlay_init(&t->over, below, seed);
+    t->over.keeps_runs = true;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
     t->waited_before_us = kv_waited_us(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);

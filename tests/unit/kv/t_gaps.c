@@ -233,24 +233,16 @@ static void add_size(void *ctx, const struct kv_gap *gap)
     *(size_t *) ctx += gap->low.key.cap + gap->high.key.cap;
 }
 
-static void long_keys_are_forgotten_before_they_fill_memory(void)
+static void long_keys_are_not_cached(void)
 {
     struct buf prefix = { 0 }, key = { 0 };
-    size_t bytes = 0, bytes_max = 0;
+    size_t bytes = 0;
 
     begin();
-    for (int i = 0; i < 2000; i++) {
-        buf_clear(&prefix);
-        buf_printf(&prefix, "n/%04000d%c", i, '\0');
-        OK(!kv_seek(&top.view, buf_bytes(&prefix), buf_bytes(&prefix), KV_FORWARD, &key));
-        bytes = 0;
-        gaps_each(top.gaps, add_size, &bytes);
-        if (bytes > bytes_max) bytes_max = bytes;
-    }
-    OK(bytes > 0 && bytes_max < 4u << 20);
-    asked = 0;
+    buf_printf(&prefix, "n/%04000d%c", 1, '\0');
     OK(!kv_seek(&top.view, buf_bytes(&prefix), buf_bytes(&prefix), KV_FORWARD, &key));
-    IS(asked, 0);
+    gaps_each(top.gaps, add_size, &bytes);
+    IS(bytes, 0);
     buf_fini(&prefix);
     buf_fini(&key);
     end();
@@ -271,7 +263,7 @@ static void long_keys_that_are_put_into_gaps_are_forgotten_too(void)
         kv_put(&top, buf_bytes(&key), BYTES_LIT(""), 1);
     }
     gaps_each(top.gaps, add_size, &bytes);
-    OK(bytes > 0 && bytes < 4u << 20);
+    OK(bytes < 2000 * GAP_KEY_BYTES_MAX);
     buf_fini(&key);
     buf_fini(&found);
     end();
@@ -475,7 +467,7 @@ int main(void)
     TEST(what_is_moved_in_is_found);
     TEST(a_view_that_goes_back_to_what_is_below_forgets);
     TEST(what_is_forgotten_once_it_is_below_changes_nothing);
-    TEST(long_keys_are_forgotten_before_they_fill_memory);
+    TEST(long_keys_are_not_cached);
     TEST(long_keys_that_are_put_into_gaps_are_forgotten_too);
     TEST(a_walk_of_the_whole_state_is_not_remembered);
     TEST(a_storm_agrees_with_a_walk_over_all_keys);

@@ -353,35 +353,6 @@ static void a_closed_session_keeps_no_result(void)
     end();
 }
 
-static bool (*seek_in_memory)(struct kv_view *, struct bytes, struct bytes, enum kv_direction, struct buf *);
-
-static bool seek_slowly(struct kv_view *v, struct bytes prefix, struct bytes from, enum kv_direction direction, struct buf *key)
-{
-    v->far->reads++;
-    v->far->took_us += 50000;
-    return seek_in_memory(v, prefix, from, direction, key);
-}
-
-static void a_slow_seek_over_deleted_siblings_is_not_repeated_for_each_transaction(void)
-{
-    const struct op made = create("/0"), deleted = { .kind = OP_DELETE, .path = made.path };
-    struct kv_far far = { 0 };
-
-    begin();
-    IS(apply_create("/stays"), 0);
-    store.view.far = &far;
-    seek_in_memory = store.view.seek;
-    store.view.seek = seek_slowly;
-    buf_clear(&ops);
-    for (unsigned i = 0; i < END_STEP_NODES_MAX; i++) {
-        op_encode(&ops, &made);
-        op_encode(&ops, &deleted);
-    }
-    for (int i = 0; i < 10; i++) IS(apply_txn((struct txn){ .flags = TXN_FINAL, .ops = buf_bytes(&ops) }), 0);
-    IS(far.reads, 1);
-    end();
-}
-
 int main(void)
 {
     TEST(an_empty_state_is_founded_with_a_root_at_slot_0);
@@ -396,7 +367,6 @@ int main(void)
     TEST(a_result_is_stored_with_its_effect_and_answered_again);
     TEST(a_call_that_waits_marks_its_seq_and_stores_nothing);
     TEST(a_closed_session_keeps_no_result);
-    TEST(a_slow_seek_over_deleted_siblings_is_not_repeated_for_each_transaction);
     buf_fini(&batch);
     buf_fini(&ops);
     buf_fini(&result);

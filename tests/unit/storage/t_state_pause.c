@@ -121,7 +121,6 @@ static void a_seek_pauses_among_deletions_in_memory(void)
     state_close(s);
 }
 
-/* More runs than gaps are kept, so only longer slices let the walk end. */
 static void work_that_starts_again_after_each_pause_ends(void)
 {
     enum { RUN = 20, TRIES_MAX = 20000 };
@@ -194,24 +193,34 @@ a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress(v
     state_close(s);
 }
 
-static void a_nearer_key_in_memory_does_not_hide_a_pause_or_its_progress(void)
+static void a_seek_passes_no_tombstones_far_beyond_a_nearer_key_in_memory(void)
 {
-    struct kv_pausable pausable;
-    bool is_paused = true;
-    int tries = 0;
-
     begin();
     slot++;
     change(0, KEYS, false);
     restart();
     change(1, 1, true);
-    for (; is_paused && tries < KEYS; tries++) { /* the empty prefix has no gaps */
-        is_paused = false;
-        (void) kv_seek(kv_pausable_init(&pausable, view(), 0, &is_paused), BYTES_LIT(""),
-                       key_of(0), KV_FORWARD, &found);
-    }
-    OK(!is_paused && tries > 10 && tries < 64);
+    OK(kv_seek(view(), BYTES_LIT("t"), key_of(0), KV_FORWARD, &found));
     IS(index_of(buf_bytes(&found)), 1);
+    OK(view()->far->deleted < KEYS / 10);
+    state_close(s);
+}
+
+/* Each seek begins just before the tombstones that the previous one has passed. */
+static void a_seek_that_runs_into_known_tombstones_jumps_over_them(void)
+{
+    begin();
+    slot++;
+    change(100, KEYS - 101, false);
+    restart();
+    for (int i = 99; i > 0; i--) {
+        OK(kv_seek(view(), BYTES_LIT("t"), key_of(i), KV_FORWARD, &found));
+        IS(index_of(buf_bytes(&found)), KEYS - 1);
+        slot++;
+        change(i, 1, false);
+        if (i % 10 == 0) flush();
+    }
+    OK(view()->far->deleted < KEYS + 100 * 2 * 128);
     state_close(s);
 }
 
@@ -224,7 +233,8 @@ int main(void)
     TEST(work_that_starts_again_after_each_pause_ends);
     TEST(random_seeks_agree_with_the_model);
     TEST(a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress);
-    TEST(a_nearer_key_in_memory_does_not_hide_a_pause_or_its_progress);
+    TEST(a_seek_passes_no_tombstones_far_beyond_a_nearer_key_in_memory);
+    TEST(a_seek_that_runs_into_known_tombstones_jumps_over_them);
     buf_fini(&found);
     rig_end();
     return tap_done();

@@ -241,7 +241,7 @@ static void a_seek_from_a_huge_name_keeps_little_memory(void)
     OK(node_child_next(&o.view, BYTES_LIT("/a"), bytes_of(name, sizeof name), KV_FORWARD, &other));
     OK(bytes_equal(buf_bytes(&other), BYTES_LIT("y")));
     gaps_each(o.gaps, note_longest_end, &longest);
-    OK(longest > 0 && longest <= 2 * NODE_KEY_BYTES_MAX);
+    OK(longest <= GAP_KEY_BYTES_MAX);
     kv_overlay_fini(&o);
 }
 

@@ -461,7 +461,7 @@ static void passing_over_large_hidden_children_ends_in_a_denial_early(void)
     buf_fini(&who.denied_at);
 }
 
-static void a_transaction_that_passes_too_many_deleted_nodes_is_rejected(void)
+static void a_transaction_passes_the_nodes_that_it_has_deleted_once(void)
 {
     struct tx_deleted deleted;
     int searches = 0, code = 0;
@@ -471,13 +471,15 @@ static void a_transaction_that_passes_too_many_deleted_nodes_is_rejected(void)
     IS(tx_delete_tree(&t, BYTES_LIT("/d"), false, &deleted), 0);
     IS(create("/d", 0), 0);
     IS(create("/d/z", 0), 0);
+    const uint64_t passed_before = t.over.marks_passed;
+
     for (; code == 0 && searches < 500; searches++) {
         OK(node_child_next(&t.over.view, BYTES_LIT("/d"), BYTES_LIT(""), KV_FORWARD,
                            &created));
         code = tx_touch(&t, BYTES_LIT("/d/z"));
     }
-    IS(code, ERR_TOO_LARGE);
-    IS(searches, TX_MARKS_MAX / 1000 + 1);
+    IS(code, 0);
+    IS(t.over.marks_passed - passed_before, 1000);
 }
 
 static void a_walk_ends_early_if_its_seeks_are_slow(void)
@@ -547,7 +549,7 @@ int main(void)
     TEST(loads_from_the_database_end_a_step_even_without_a_charge);
     TEST(large_loads_are_spread_over_attempts_that_still_end);
     TEST(passing_over_large_hidden_children_ends_in_a_denial_early);
-    TEST(a_transaction_that_passes_too_many_deleted_nodes_is_rejected);
+    TEST(a_transaction_passes_the_nodes_that_it_has_deleted_once);
     TEST(a_walk_ends_early_if_its_seeks_are_slow);
     TEST(each_change_pays_for_a_deep_path_but_a_full_multi_still_fits);
     end();
