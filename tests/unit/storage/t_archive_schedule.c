@@ -471,6 +471,19 @@ static void only_the_start_of_a_backup_record_is_searched(void)
     buf_fini(&json);
 }
 
+static void a_backup_record_is_read_as_json(void)
+{
+    const struct bytes json = BYTES_LIT("{ \"file\": \"a\\\"slot\\\":1\",\n \"slot\" : 7, \"bytes\": -1,\n"
+                                        "  \"cluster_id\": \"00000000000000ab\" }");
+
+    IS(last_backup_number(json, "slot"), 7);
+    IS(last_backup_number(json, "bytes"), 0);
+    IS(last_backup_number(json, "file"), 0);
+    OK(!last_backup_is_foreign(json, 0xab) && last_backup_is_foreign(json, 0xac));
+    OK(!last_backup_is_foreign(BYTES_LIT("{}"), 0xab));
+    IS(last_backup_number(BYTES_LIT("\"slot\":7"), "slot"), 0);
+}
+
 int main(void)
 {
     if (!scratch_make(folder, sizeof folder, "archive")) return 1;
@@ -486,6 +499,7 @@ int main(void)
     TEST(a_stopping_server_writes_every_slot_that_the_directory_lacks);
     TEST(a_survey_finds_the_highest_gap_among_unsorted_and_nested_files);
     TEST(only_the_start_of_a_backup_record_is_searched);
+    TEST(a_backup_record_is_read_as_json);
     scratch_wipe(folder);
     buf_fini(&created);
     return tap_done();
