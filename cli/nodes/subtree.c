@@ -50,7 +50,7 @@ int subtree_delete(const struct options *o)
     code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
     if (code != 0) return ask_fail(o, code, remote.message);
     code = ask_step(o, &remote, false, &s);
-    if (code == ERR_TOO_LARGE) {
+    if (code == ERR_TOO_LARGE || code == ERR_OVER_BUDGET) { /* the budget of its triggers */
         do code = ask_step(o, &remote, true, &s);
         while (code == 0 && s.more);
     }

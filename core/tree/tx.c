@@ -54,6 +54,7 @@ void tx_reset(struct tx *t)
     buf_clear(&t->authors);
     t->overdraft = OVERDRAFT_NONE;
     t->ops_count = t->ops_max = t->subtree_ops = t->cleanup_ops = t->level = 0;
+    t->partly_max = 0;
     t->last_large = t->held_around = 0;
     t->cleanup_us = 0;
     t->zxid = t->session = t->clock_ms = t->clock_lag_ms = t->cost = 0;

@@ -87,6 +87,7 @@ struct tx {
     uint64_t waited_before_us; /* likewise kv_waited_us() */
     uint64_t cleanup_us;      /* that the reads of tx_finish() have taken */
     uint64_t nodes_before, bytes_before; /* with `full`: the tally when the transaction began */
+    uint32_t partly_max;     /* nodes of one partial delete, unless 0 */
     uint32_t subtree_ops;    /* of ops_count: what whole subtrees took, bounded by itself */
     uint32_t cleanup_ops;    /* not in ops_count: emptied containers and reclaimed nodes */
     uint64_t *work;          /* nodes that whole subtrees took, read or written, are added to it,

@@ -180,7 +180,8 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
 
     tree_walk_init(&w, tx_seek_view(t), top, BYTES_LIT(""));
     while (err == 0 && !deleted->more && tree_walk_up(&w)) {
-        const bool step_is_full = partly && e.cost >= TX_STEP_COST_MAX;
+        const bool step_is_full = partly && (e.cost >= TX_STEP_COST_MAX ||
+                                             (t->partly_max > 0 && deleted->nodes == t->partly_max));
 
         err = ask_to_delete(t, buf_bytes(&w.path), partly, &e);
         if (gives_way && tx_gives_way(t)) err = ERR_PENDING;
