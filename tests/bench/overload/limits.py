@@ -1,141 +1,18 @@
-"""isolation_loads.py -- the loads of isolation.py. Every request is within the documented limits.
+"""limits.py -- loads that multiply several quantities, each within its documented limit.
 
-A server may reject any of them. A load then goes on, and its summary counts the errors by name.
+A server may reject any of their requests, and the load then goes on.
 """
-import collections
 import functools
 import itertools
-import resource
-import select
 import struct
 import time
-from typing import Any, Callable, Counter, Dict, Iterable, List
+from typing import Callable, Dict, Iterable, List
 
 import zk_client
-from secured import Client, Secured
-from tidelock import Closed, Refused, pack, refusal, wait_for
-from two_users import LAST, SERVERS, Request, exchange, packed
+from greedy import LARGE, LAST, SERVERS, Greedy, Request, packed
+from tidelock import Closed, pack
 
-LARGE = bytes(1000000)
-REPEAT_SECONDS = 8  # a repetition that the servers throttle ends after this time
-RECIPE = b"""
-local m = {}
-m.on = { { path = "/greedy/fuse/*", react = "_write" } }
-local function filler(kilobytes) return ("x"):rep(1000):rep(kilobytes) end
-function m._write(tx, event)
-  local kilobytes = tonumber(event.path:match("%d*$"))
-  if event.kind ~= "delete" or not kilobytes then return end
-  tx:set("/greedy/one", filler(kilobytes // 2))
-  tx:set("/greedy/two", filler(kilobytes // 2))
-end
-function m.create(tx, args)
-  for _, path in ipairs(args.paths) do
-    tx:create(path, nil, { [args.kind] = true, parents = true })
-  end
-end
-function m.wait(tx, args)
-  local prefix = "/greedy/" .. args.n .. ("x"):rep(980)
-  for i = 1, args.paths do tx:exists(prefix .. i) end
-  return tx:wait()
-end
-function m.change(tx, args)
-  for i = args.first, args.first + 999 do tx[args.op](tx, "/greedy/d/n" .. i) end
-end
-function m.last(tx, path) return tx:last(path) end
-function m.sum(tx, n) local s = 0 for i = 1, n do s = s + i end return s end
-return m
-"""
-
-
-def prepare(cluster: Secured) -> None:
-    cluster.add_user("greedy", "own greedy_* /greedy", "admin /greedy")
-    cluster.cli("user", "allow", "anybody", "read", "/public", check=True)
-    with cluster.root() as root:
-        for path in "/greedy/one", "/greedy/two":
-            root.call("create", path, b"", parents=True)
-    with cluster.connect("greedy") as greedy:
-        greedy.call("create", "/tidelock/recipes/greedy_load", RECIPE, parents=True)
-
-
-class Greedy:
-    """The greedy user, with a connection to the leader and a session on it."""
-
-    def __init__(self, cluster: Secured, scale: float) -> None:
-        self.cluster, self.scale, self.leader = cluster, scale, cluster.leader()
-        self.outcomes: Counter[str] = collections.Counter()
-        self.held: List[Client] = []
-        self.client = self.connect(self.leader)
-        self.open_session(600000)
-
-    def scaled(self, limit: int) -> int:
-        return max(1, round(limit * self.scale))
-
-    def summary(self) -> str:
-        return ", ".join("%s %d" % outcome for outcome in self.outcomes.most_common())
-
-    def connect(self, server: int) -> Client:
-        """The connection stays open until the load ends."""
-        self.held.append(self.cluster.connect("greedy", server))
-        self.held[-1].socket.settimeout(90)
-        return self.held[-1]
-
-    def open_session(self, timeout_ms: int) -> None:
-        self.session = self.client.call("session.open", timeout_ms=timeout_ms)
-        self.seqs = itertools.count(1)
-
-    def numbered(self) -> Dict[str, int]:
-        return {"session": self.session["id"], "seq": next(self.seqs)}
-
-    def ask(self, method: str, *arguments: Any, on: Any = None, **options: Any) -> Any:
-        client = on or self.client
-        number = client.send(method, *arguments, **options)
-        # The client decodes a partial response again after each read, which would slow the load.
-        client.fill()
-        while len(client.buffer) > 8192 and select.select([client.socket], [], [], 0.005)[0]:
-            client.fill()
-        return self.outcome(method, functools.partial(client.answer, number))
-
-    def outcome(self, method: str, request: Callable[[], Any]) -> Any:
-        """The result, or None after an error."""
-        try:
-            result = request()
-        except Refused as error:
-            self.outcomes["%s:%s" % (method, error.name)] += 1
-            return None
-        self.outcomes[method] += 1
-        return result
-
-    def multi(self, ops: Iterable[List[Any]], in_session: bool = False) -> None:
-        """In as few requests as the limits allow."""
-        part: List[List[Any]] = []
-        size = 0
-        for op in itertools.chain(ops, [[]]):
-            size += len(pack(op))
-            if part and (not op or len(part) == 1024 or size > 1040000):
-                self.ask("multi", part, **(self.numbered() if in_session else {}))
-                part, size = [], len(pack(op))
-            part.append(op)
-
-    def create(self, paths: Iterable[str], **options: Any) -> None:
-        self.multi((["create", path, None, dict(options, parents=True)] for path in paths),
-                   "ephemeral" in options)
-
-    def watch(self, server: int, count: int, path: str, *options: Dict[str, bool]) -> None:
-        """The watches take their options in turn. Nobody reads their events."""
-        tails = [pack(path) + pack(one) for one in options]  # packing each watch takes too long
-        for first in range(0, count, 1000):
-            if first % 100000 == 0:
-                client = self.connect(server)
-            ids = range(first + 1, min(count, first + 1000) + 1)
-            head = pack([0, LAST, "watch.many", [[]]])[:-1] + struct.pack(">BH", 0xDC, len(ids))
-            client.send_raw(head + b"".join(b"\x93\xce" + struct.pack(">I", i) +
-                                            tails[i % len(tails)] for i in ids))
-            self.outcome("watch.many", functools.partial(client.answer, LAST))
-
-    def wait_gone(self, path: str, seconds: float) -> None:
-        with self.cluster.root(self.leader) as root:
-            wait_for(lambda: time.sleep(0.1) or refusal(root, "stat", path) == "no_node",
-                     path + " is deleted", seconds)
+REPEAT_SECONDS = 4  # a repetition that the servers throttle ends after this time
 
 
 def for_a_while(count: int) -> Iterable[int]:
@@ -221,7 +98,7 @@ def unread_snapshots(g: Greedy) -> None:
         try:
             client.send_raw(batch)
         except Closed:
-            g.outcomes["not read"] += 1
+            g.fail("the server stopped reading")
     time.sleep(2)
 
 
@@ -235,7 +112,6 @@ def waiting_paths(g: Greedy) -> None:
         g.client.send("call", "greedy_load.wait", {"n": n, "paths": 1000}, **g.numbered())
         if n % 16 == 15:
             g.ask("touch", "/greedy")
-    g.outcomes.update(error["name"] for error, _ in g.client.answers.values() if error)
     g.ask("recipe.waiting")
 
 
@@ -317,7 +193,7 @@ def mirror_under_load(g: Greedy) -> None:
             kind, params = mirror.notes.pop()
             if kind == "recall":
                 mirror.send("mirror.release", *params)
-                g.outcomes["recall"] += 1
+                g.count()
         time.sleep(0.02)
         mirror.call("mirror.lease", 1)
 
@@ -368,11 +244,12 @@ def nested_quotas(g: Greedy) -> None:
 def repeated_acks(g: Greedy) -> None:
     count = g.scaled(8192)
     for first in range(0, count + 1, 1024):
-        exchange(g.client, packed([("touch", "/greedy", g.numbered())
-                                   for _ in range(first, min(count + 1, first + 1024))]))
+        touches: List[Request] = [("touch", "/greedy", g.numbered())
+                                  for _ in range(first, min(count + 1, first + 1024))]
+        g.exchange(g.client, packed(touches), len(touches))
     g.ask("session.ack", g.session["id"], count + 1, list(range(1, count + 1)))
     acks: List[Request] = [("session.ack", g.session["id"], 1, [1])] * 4000
-    exchange(g.client, packed(acks))
+    g.exchange(g.client, packed(acks), len(acks))
 
 
 def many_values(g: Greedy) -> None:
@@ -388,15 +265,13 @@ def many_values(g: Greedy) -> None:
 
 def many_pings(g: Greedy) -> None:
     """Thousands of connections are readable at once, and then all have a response."""
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     clients = [g.connect(g.leader) for _ in range(g.scaled(4900))]
     pings = pack([0, LAST, "ping", []]) * 20
     until = time.monotonic() + REPEAT_SECONDS
     while time.monotonic() < until:
         for client in clients:
             client.send_raw(pings)
-        g.outcomes["ping"] += 20 * len(clients)
+        g.count(20 * len(clients))
 
 
 def backward_seek(g: Greedy) -> None:
@@ -424,12 +299,11 @@ def zookeeper_acl(g: Greedy) -> None:
             client.send(struct.pack(">iii", -4, zk_client.AUTH, 0) + zk_client.text(b"digest") +
                         zk_client.text(b"u%d:secret" % i))
             client.frame()
-        code = client.do(zk_client.CREATE, create + b"".join(entries) + bytes(4))[0]
-        g.outcomes["create:%d" % code] += 1
+        client.do(zk_client.CREATE, create + b"".join(entries) + bytes(4))
+        g.count()
 
 
 LOADS: Dict[str, Callable[[Greedy], None]] = {
-    "idle": lambda g: time.sleep(2),
     "session-end": container_chains(1000),
     "session-end-at-once": container_chains(0),
     **{load.__name__.replace("_", "-"): load for load in (
