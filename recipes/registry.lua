@@ -46,7 +46,7 @@ local GONE_MAX <const> = 100 -- members whose going one call records
 local SHARES <const> = 64
 -- One call must be able to read all shares. Only in a small group may some of them be larger.
 local SHARE_BYTES_MAX <const>, SMALL_GROUP_MAX <const> = 380000, 2000
-local UNRECORDED_MAX <const>, UNRECORDED_BYTES_MAX <const> = 2000, 50000 -- IDs that a follower's call looks at
+local UNRECORDED_MAX <const>, UNRECORDED_BYTES_MAX <const> = 2000, 50000 -- IDs that one call of a follower looks at
 local BESIDE_UNRECORDED_MAX <const> = 190 -- members that always fit into one result with those IDs
 local JOINS_MASK <const> = 0x7fffffff -- a node's cversion has 32 bits
 local TIMEOUT_MS_MIN <const>, TIMEOUT_MS_MAX <const> = 100, 24 * 3600000
@@ -507,6 +507,8 @@ end
 --   joins    how many nodes had been created in <path>/members
 --   change   the name of the newest change, or ""
 --   after    while the follower reads the full list: the last ID that it has
+--   share    while it looks for unrecorded departures: the number of the next share, and in
+--   began    the group's version when that search began
 local function cursor_now(tx, path)
   local stat <const> = tx:stat(path .. "/members") or { czxid = 0, cversion = 0, numChildren = 0 }
   return { version = version_of(tx, path), born = stat.czxid,
@@ -515,14 +517,18 @@ local function cursor_now(tx, path)
 end
 
 local function encode_cursor(cursor)
-  return ("%d:%d:%d:%s:%s"):format(cursor.version, cursor.born, cursor.joins, cursor.change, cursor.after or "")
+  local position <const> = cursor.share and ("/%02d/%d"):format(cursor.share, cursor.began) or cursor.after or ""
+  return ("%d:%d:%d:%s:%s"):format(cursor.version, cursor.born, cursor.joins, cursor.change, position)
 end
 
 local function decode_cursor(text)
-  local version, born, joins, change, after = text:match("^(%d+):(%d+):(%d+):([%d-]*):([^/]*)$")
+  local version, born, joins, change, position = text:match("^(%d+):(%d+):(%d+):([%d-]*):(.*)$")
   if not version or #version > 19 or #born > 19 or #joins > 10 or #change > 41 then return nil end
+  local share <const>, began <const> = position:match("^/(%d%d)/(%d+)$")
+  if position:find("/", 1, true) and not (began and math.tointeger(tonumber(began))) then return nil end
   return { version = tonumber(version), born = tonumber(born), joins = tonumber(joins), change = change,
-           after = after ~= "" and after or nil }
+           after = not share and position ~= "" and position or nil,
+           share = share and tonumber(share), began = began and tonumber(began) }
 end
 
 -- Adds a member's current record to the result, or its ID to `left`. Each ID is reported once.
@@ -550,16 +556,20 @@ local function report_recorded(tx, path, cursor, limit, result, reported)
   result.more = node ~= nil
 end
 
--- Reports the members whose session has ended and whom no call has recorded yet (G4). Returns false if
--- that is too much for one call.
-local function report_unrecorded(tx, path, version, result, reported)
-  local share, looked, bytes = tx:first(path .. "/.known"), 0, 0
+-- Reports the members whose session has ended and whom no call has recorded yet (G4). Returns the number
+-- of the share at which the next call continues, or false if one share alone is too much for a call.
+local function report_unrecorded(tx, path, cursor, result, reported)
+  local directory <const>, looked, bytes = path .. "/.known", 0, 0
+  local share = cursor.share and ("%s/%02d"):format(directory, cursor.share) or tx:first(directory)
   while share do
-    if tx:stat(share).pzxid > version then
-      local count <const>, ids <const> = read_share(tx, share, tx:count(share))
+    local stat <const> = tx:stat(share)
+    if stat and stat.pzxid > cursor.version then
+      local count <const>, ids <const> = read_share(tx, share, stat.numChildren)
       if count then
         looked, bytes = looked + count, bytes + #ids
-        if looked > UNRECORDED_MAX or bytes > UNRECORDED_BYTES_MAX then return false end
+        if looked > UNRECORDED_MAX or bytes > UNRECORDED_BYTES_MAX then
+          return bytes > #ids and tonumber(share:match("/(%d%d)$")) or false
+        end
         for id in ids:gmatch("[^/]+") do
           if not tx:exists(member_of(path, id)) then report(tx, path, id, result, reported) end
         end
@@ -567,7 +577,6 @@ local function report_unrecorded(tx, path, version, result, reported)
     end
     share = tx:next(share)
   end
-  return true
 end
 
 -- G6. Returns the changes since the cursor, and the next cursor; nil if the follower needs the full list.
@@ -579,7 +588,12 @@ local function changes_since(tx, path, cursor, now, limit)
   result.more = result.more or #result.members > BESIDE_UNRECORDED_MAX
   if result.more then return result, cursor end
   if cursor.joins ~= now.joins then return nil end -- a member was created without registry.join
-  return report_unrecorded(tx, path, cursor.version, result, reported) and result or nil, now
+  local began <const> = cursor.began or now.version
+  local share <const> = report_unrecorded(tx, path, cursor, result, reported)
+  if share == false then return nil end
+  result.more = share ~= nil or began ~= now.version -- the shares that it has passed may have changed since
+  cursor.version, cursor.share, cursor.began = share and cursor.version or began, share, began
+  return result, cursor
 end
 
 -- Returns a page of the full list, and the next cursor. The changes during the listing follow its last page.

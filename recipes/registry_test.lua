@@ -330,6 +330,21 @@ test("a follower with a cursor receives only the members that have changed", fun
   t:equal(follow(), { 448, 0 })
 end)
 
+test("a follower does not reload a large group in which sessions end", function(t)
+  local s <const>, first <const>, second <const> = t:session(), t:session(), t:session()
+  local follow <const>, long <const> = cursor_follower(t), ("x"):rep(400)
+  for i = 1, 400 do join(i % 10 == 0 and first or i % 10 == 1 and second or s, long .. i) end
+  follow()
+  first:close()
+  local pages = 0
+  local counts <const> = follow(function()
+    pages = pages + 1
+    if pages == 1 then second:close() end
+  end)
+  t:ok(pages > 0)
+  t:equal(counts[2], 0)
+end)
+
 test("a follower that is too far behind receives the full list", function(t)
   local s <const>, follow <const> = t:session(), cursor_follower(t)
   join(s, "a")
