@@ -22,7 +22,8 @@ static enum json_kind find_member(struct bytes json, const char *name, struct bu
     const bool is_object = json_parse_value(&p) == JSON_OBJECT;
     enum json_kind found = JSON_INVALID;
 
-    for (size_t i = 0; is_object && found == JSON_INVALID && json_parse_member(&p, i); i++) {
+    for (size_t i = 0; is_object && found == JSON_INVALID && json_parse_member(&p, i);
+         i++) {
         const bool is_wanted = bytes_equal(p.text, bytes_str(name));
         const enum json_kind kind = json_parse_value(&p);
 

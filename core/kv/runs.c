@@ -10,7 +10,8 @@ static struct kv_run run_of(const struct kv_entry *e)
     const struct bytes value = entry_value(e);
 
     return (struct kv_run){ .low = entry_key(e),
-                            .high = bytes_of(value.ptr + CREDIT_BYTES, value.len - CREDIT_BYTES),
+                            .high = bytes_of(value.ptr + CREDIT_BYTES,
+                                             value.len - CREDIT_BYTES),
                             .credit = get_u64_be(value.ptr) };
 }
 
@@ -69,8 +70,9 @@ void runs_add(struct kv_overlay *runs, struct kv_run run)
     while (runs_next(runs, run.low, KV_FORWARD, &old) && bytes_cmp(old.low, run.high) < 0) {
         if (bytes_cmp(old.low, run.low) < 0) run.low = copy_into(&low, old.low);
         if (bytes_cmp(old.high, run.high) > 0) run.high = copy_into(&high, old.high);
-        if (old.credit > credit) credit = old.credit; /* no sum: a split gives it to both parts */
-        kv_delete(runs, old.low, 0);                  /* R2 */
+        /* It is no sum, because a split gives the credit to both parts. */
+        if (old.credit > credit) credit = old.credit;
+        kv_delete(runs, old.low, 0); /* R2 */
     }
     run_store(runs, run.low, run.high, credit + run.credit);
     drop_oldest(runs);

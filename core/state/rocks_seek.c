@@ -126,7 +126,8 @@ static enum kv_step iterator_search(struct rocks *r, struct bytes prefix, struct
         if (rocks_stopped_key(r->iterator, &stop) &&
             is_beyond(buf_bytes(&stop), buf_bytes(at), direction)) {
             buf_set(at, buf_bytes(&stop));
-            if (is_past_limit(effort, at, direction) || os_us(CLOCK_MONOTONIC) >= effort->until_us)
+            if (is_past_limit(effort, at, direction) ||
+                os_us(CLOCK_MONOTONIC) >= effort->until_us)
                 break;
         } else {
             iterator_make(r, prefix,

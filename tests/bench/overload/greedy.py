@@ -41,7 +41,8 @@ function m.change(tx, args)
 end
 function m.fill(tx, args)
   for i = args.first, args.last do
-    tx:create("/greedy/d/" .. i, "1", { ttl = args.deadline and math.max(args.deadline - tx:clock(), 1) })
+    local ttl = args.deadline and math.max(args.deadline - tx:clock(), 1)
+    tx:create("/greedy/d/" .. i, "1", { ttl = ttl })
   end
 end
 function m.now(tx) return tx:clock() end
@@ -117,7 +118,7 @@ class Greedy:
             print("# greedy: " + why, file=sys.stderr, flush=True)
 
     def exchange(self, client: Client, batch: bytes, done: int) -> None:
-        """Decodes nothing, so that the load costs this machine little more than the servers' work."""
+        """Decodes nothing, so that the load takes little CPU time from the servers."""
         client.send_raw(batch)
         errors = 0
         while LAST.to_bytes(4, "big") not in client.buffer:

@@ -1,4 +1,4 @@
-"""locker.py -- the user whose lock calls are measured. It has one worker process for each server."""
+"""locker.py -- the user whose lock calls are measured. It has a worker for each server."""
 import itertools
 import multiprocessing
 import sys

@@ -166,7 +166,8 @@ static void a_storm_agrees_with_an_array(void)
         for (int i = at; i < at + deleted && i <= KEYS; i++) drop(i, 1), exists[i] = false;
         if (step % 3 == 0) put(&top, at), exists[at] = true;
         while (next >= 1 && next <= KEYS && !exists[next]) next += way;
-        wrong += seek(from, way > 0 ? KV_FORWARD : KV_BACKWARD) != (exists[next] ? next : NONE);
+        wrong +=
+            seek(from, way > 0 ? KV_FORWARD : KV_BACKWARD) != (exists[next] ? next : NONE);
         if (step % 1000 == 0) kv_overlay_check(&top);
     }
     IS(wrong, 0);

@@ -473,8 +473,9 @@ static void only_the_start_of_a_backup_record_is_searched(void)
 
 static void a_backup_record_is_read_as_json(void)
 {
-    const struct bytes json = BYTES_LIT("{ \"file\": \"a\\\"slot\\\":1\",\n \"slot\" : 7, \"bytes\": -1,\n"
-                                        "  \"cluster_id\": \"00000000000000ab\" }");
+    const struct bytes json =
+        BYTES_LIT("{ \"file\": \"a\\\"slot\\\":1\",\n \"slot\" : 7, \"bytes\": -1,\n"
+                  "  \"cluster_id\": \"00000000000000ab\" }");
 
     IS(last_backup_number(json, "slot"), 7);
     IS(last_backup_number(json, "bytes"), 0);
