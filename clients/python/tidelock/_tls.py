@@ -13,6 +13,7 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from .errors import make_error
 
+MFD_CLOEXEC = 1
 BLOCK = re.compile(rb"-----BEGIN ([^\r\n]+?)-----(.*?)-----END \1-----", re.S)
 ROLE = "tidelock:server:"  # precedes the cluster's name in certificates of `tidelock cert new`
 PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which needs Python 3.10
@@ -113,14 +114,24 @@ def _present(context: ssl.SSLContext, certificates: List[Certificate], key: byte
     raise ValueError("the private key matches none of the certificates")
 
 
+def _memory_file() -> Optional[int]:
+    """A Python that was built for an old C library, such as conda's, has no `os.memfd_create`."""
+    if not os.path.isdir("/proc/self/fd"):
+        return None
+    if hasattr(os, "memfd_create"):
+        return os.memfd_create("tidelock")
+    import ctypes  # some builds lack this module
+    create = getattr(ctypes.CDLL(None), "memfd_create", None)
+    descriptor: int = create(b"tidelock", MFD_CLOEXEC) if create else -1
+    return descriptor if descriptor >= 0 else None
+
+
 @contextlib.contextmanager
 def _private_file(data: bytes) -> Iterator[str]:
     """The ssl module loads keys only from files. On Linux, this file never reaches a disk."""
-    in_memory = hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd")
-    if in_memory:
-        descriptor = os.memfd_create("tidelock")
-        path = f"/proc/self/fd/{descriptor}"
-    else:
+    descriptor = _memory_file()
+    in_memory, path = descriptor is not None, f"/proc/self/fd/{descriptor}"
+    if descriptor is None:
         descriptor, path = tempfile.mkstemp()
     try:
         os.write(descriptor, data)
