@@ -30,7 +30,7 @@ for language; do
     python)
         # With more packages, the solver would choose the newest Python for which all of them exist.
         install python python pip
-        "$prefix/bin/python3" -m pip install --quiet msgpack pytest gevent gunicorn
+        "$prefix/bin/python3" -m pip install --quiet --root-user-action ignore msgpack pytest gevent gunicorn
         check python "python3 --version" || status=1
         ;;
     javascript) install javascript nodejs && check javascript "node --version" || status=1 ;;

@@ -18,8 +18,6 @@ const DECLARED = {
   isClaim: false,
   /** Whether other code of this client may get the same node, and release it. */
   isShared: false,
-  /** Whether deleting the node can replace a release that needs disk space. */
-  isDeletable: false,
   /** Whether only a persistent rejection ends the retries of its acquisition. */
   isPatient: false
 }
@@ -33,8 +31,8 @@ const KINDS = new Map(Object.entries({
   'id.lease': kind('custom', 'id.release'),
   'lock.acquire': LOCK,
   'lock.acquire_all': LOCK,
-  'queue.claim': kind('claim', 'queue.give_back', { outcomes: ['returned', 'done'], isClaim: true, isDeletable: true }),
-  'registry.join': kind('member', 'registry.leave', { outcomes: ['left'], isShared: true, isDeletable: true }),
+  'queue.claim': kind('claim', 'queue.give_back', { outcomes: ['returned', 'done'], isClaim: true }),
+  'registry.join': kind('member', 'registry.leave', { outcomes: ['left'], isShared: true }),
   'rwlock.downgrade': READ_LOCK,
   'rwlock.read': READ_LOCK,
   'rwlock.upgrade': WRITE_LOCK,

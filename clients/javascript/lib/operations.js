@@ -4,7 +4,7 @@
 const { types: { isAnyArrayBuffer, isDataView, isUint8Array } } = require('./node').util
 const { DECLARED, describeCall, kindOf } = require('./built-ins')
 const { encodeBody, encodeWrite } = require('./encode')
-const { createError, isRetryable } = require('./errors')
+const { createError } = require('./errors')
 const { guardsOf } = require('./guards')
 const { Request, Write } = require('./request')
 const { reference } = require('./symbols')
@@ -16,6 +16,7 @@ const NO_LIMITS = { timeout: undefined, signal: undefined }
 /** Marks a call as the library's own, which no block guards. */
 const OWN = { isOwn: true }
 
+const RECIPE_ERRORS = ['refused', 'script_failed', 'no_recipe', 'no_function']
 const DURATIONS = new Set(['delay', 'healthTimeout', 'lease', 'maxHold'])
 
 function checkArguments (args) {
@@ -137,6 +138,7 @@ async function call (core, name, args, allOptions, how = {}) {
   const request = createWrite(core, 'call', [name, args], options, isOwn)
   request.waitUntil = now() + Math.min(waitMs, timeoutMs)
   request.insists = how.isRelease || known.isRelease
+  request.hasFallback = Boolean(how.isRelease)
   request.patient = Boolean(kind?.isPatient)
   request.acquires = Boolean(kind)
   request.mayWait = !request.insists && !how.neverWaits && !known.neverWaits
@@ -173,13 +175,17 @@ const cleanUpWith = (core, { name, args }) => beforeClose(core, call(core, name,
 const endGrant = (core, kind, name, grant) => beforeClose(core, callToEnd(core, kind, name, grant))
 
 async function callToEnd (core, kind, name, grant) {
+  const isRelease = name === kind.release
   try {
-    const result = await call(core, name, grant, undefined, { isCleanup: true, isRelease: !kind.isDeletable })
+    const result = await call(core, name, grant, undefined, { isCleanup: true, isRelease })
     return result !== false && kind.outcomes.every(field => result?.[field] !== false)
   } catch (error) {
-    // The recipe treats a deleted node like a crash.
-    if (!kind.isDeletable || !isRetryable(error) || error.code === 'closed') throw error
-    return deleteOwnNode(core, grant)
+    if (!isRelease || !isGrant(grant) || ![...RECIPE_ERRORS, 'disk_full'].includes(error.code)) throw error
+    // The grant must be given back anyway. A recipe treats a deleted node like the end of the session.
+    const { path, token, paths = [path] } = referenceOf(grant)
+    const deleted = await Promise.all(paths.map(each => deleteOwnNode(core, { path: each, token })))
+    if (error.code !== 'disk_full') throw error
+    return !deleted.includes(false)
   }
 }
 

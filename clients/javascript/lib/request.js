@@ -100,6 +100,8 @@ class Write extends Request {
   waitKey = undefined
   /** Whether the write gives something back, which a closing client still does. */
   isCleanup = false
+  /** Whether deleting the grant's nodes replaces this release on a full disk. */
+  hasFallback = false
   /** Whether the application has given neither a guard nor the opt-out. */
   isBare = false
   /** The node of a shared grant. */
@@ -139,6 +141,7 @@ class Write extends Request {
       this.unsure = true
       return false
     }
+    if (this.hasFallback && error.code === 'disk_full' && error.details.persistent) this.insists = false
     const time = now()
     if (time - this.#lastRejectedAt >= REJECTION_GAP_MS) this.#rejectedAt = time
     this.#lastRejectedAt = time

@@ -1,5 +1,7 @@
 """What tests/clients/rules/guards.py leaves out: the scopes and the methods of Python."""
 import asyncio
+import concurrent.futures
+import contextvars
 import threading
 from pathlib import Path
 
@@ -38,6 +40,17 @@ def test_a_false_guard_is_an_error(client, path, guard):
     with pytest.raises(tidelock.BadArgument, match="guard"):
         client.create(path, guard=guard)
     assert not client.exists(path)
+
+
+def test_a_job_of_a_thread_pool_is_guarded_only_with_the_blocks_context(client, other, path):
+    """A pool's thread outlives the block, and also runs the jobs of other code."""
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pool.submit(int).result()  # some builds of Python give a new thread its creator's context
+        with pytest.raises(tidelock.LockLost), client.lock(path + "-lock") as lock:
+            lose(other, lock)
+            with pytest.raises(tidelock.GuardFailed):
+                pool.submit(contextvars.copy_context().run, client.create, path).result()
+            assert pool.submit(client.create, path).result() == path
 
 
 def test_a_mutex_guards_its_thread_until_the_release(client, other, path):

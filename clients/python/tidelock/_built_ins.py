@@ -11,9 +11,8 @@ from ._core.request import DECLARED, GrantKind, Write, cleanup_call
 _LOCK = GrantKind("lock", "lock.release", remaining="lock.remaining")
 _READ_LOCK = GrantKind("read_lock", "rwlock.release")
 _WRITE_LOCK = GrantKind("write_lock", "rwlock.release")
-_CLAIM = GrantKind("claim", "queue.give_back", ("returned", "done"), is_claim=True,
-                   is_deletable=True)
-_MEMBER = GrantKind("member", "registry.leave", ("left",), is_shared=True, is_deletable=True)
+_CLAIM = GrantKind("claim", "queue.give_back", ("returned", "done"), is_claim=True)
+_MEMBER = GrantKind("member", "registry.leave", ("left",), is_shared=True)
 _KINDS = {
     "lock.acquire": _LOCK,
     "lock.acquire_all": _LOCK,

@@ -49,6 +49,18 @@ test('a grant of another recipe can be tracked', async () => {
   assert.equal((await other.call('id.lease', { path: '/shards', size: 1, try: true })).number, 0)
 })
 
+test('any function that gives a grant has a block and a try form, and keeps its time limit', async () => {
+  const args = { path: '/generic', max_hold: 60000 }
+  const inner = await client.withGrant('lock.acquire', args, async grant => {
+    assert.ok(grant.result.remaining > 0)
+    return other.withGrant('lock.acquire', args, assert.fail, { try: true })
+  })
+  assert.equal(inner, null)
+  assert.deepEqual(Object.keys(args), ['path', 'max_hold'])
+  const result = await client.call('lock.acquire', args)
+  assert.throws(() => new Grant(client, result, 'lock.release'), { code: 'bad_params', message: /client\.acquire/ })
+})
+
 test('an upgrade and a downgrade replace the grant', async () => {
   const [reader, rival] = [await client.readLock('/rw'), await other.readLock('/rw')]
   assert.equal(await reader.upgrade({ try: true }), null)

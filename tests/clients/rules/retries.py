@@ -116,14 +116,14 @@ def a_persistent_rejection_reaches_the_application(s: Context) -> None:
 
 @rule
 def a_release_is_never_abandoned(s: Context) -> None:
-    """Retry calls of functions named `release` or `resign`, and the requests that maintain the
-    session, even after a persistent rejection."""
+    """Retry releases, and the requests that maintain the session, even after a persistent
+    rejection. After `disk_full`, a guarded `delete` of the grant's nodes may replace a release."""
     s.connect()
     s.proxy.rejections += [("grant.watch", "persistent busy"), ("session.close", "persistent busy")]
     for count, (command, *args) in enumerate((["lock", s.at("lock")], ["lead", s.at("term"), ""])):
         path, _ = s.driver.do(command, *args, None)
         s.wait_for_grant_watches(count + 1)
-        s.proxy.rejections += [("call", "persistent disk_full"), ("call", "persistent busy")]
+        s.proxy.rejections += [("call", "persistent busy"), ("call", "persistent disk_full")]
         s.driver.do("release", args[0])
         same(s.exists(path), False, "whether the released grant exists")
     s.driver.do("lock", s.at("lock"), None)

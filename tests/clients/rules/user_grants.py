@@ -37,6 +37,10 @@ function gate.exit(tx, args)
   return all
 end
 
+gate.about.jammed = { grant = { release = "jam" }, waits = true, args = ARGS }
+function gate.jammed(tx, args) return take(tx, args, "both") end
+function gate.jam(tx) tx:fail("jammed", "the gate is jammed") end
+
 gate.about.undeclared = { args = ARGS }
 function gate.undeclared(tx, args)
   return { path = tx:create(args.path .. "/left", nil, { ephemeral = true, parents = true }),
@@ -170,6 +174,20 @@ def a_late_declared_grant_is_given_back(s: Context) -> None:
         wait_for(lambda: all(nodes(s, name) for name in late), "the servers grant the gates")
         cancel(s, late)
     wait_for(lambda: not any(nodes(s, name) for name in late), "the client releases them", 10)
+
+
+@rule
+def a_grant_is_given_back_even_if_its_release_function_fails(s: Context) -> None:
+    """After a recipe's error or a persistent `disk_full`, `delete` each node with the grant as its
+    guard. Report the recipe's error."""
+    install(s)
+    s.driver.do(*acquire(s, "jammed"))
+    s.driver.fails("refused", "release", s.at("jammed"))
+    wait_for(lambda: not nodes(s, "jammed"), "the client deletes the nodes", 10)
+    s.driver.do(*acquire(s, "enter_both"))
+    s.proxy.rejections += [("call", "persistent disk_full")]
+    s.driver.do("release", s.at("enter_both"))
+    wait_for(lambda: not nodes(s, "enter_both"), "the client deletes the nodes", 10)
 
 
 @rule

@@ -93,8 +93,8 @@ class Hold:
                 args["error"] = self.failure
         write = cleanup_call(function or self.kind.release, args)
         write.is_release = True
-        if self.kind.is_deletable and not function:
-            write.node = self.path, self.token
+        if not function:
+            write.nodes = [(path, self.token) for path in self.paths]
         return write
 
     def deleted(self) -> Error:

@@ -39,7 +39,6 @@ class GrantKind(NamedTuple):
     remaining: str = ""  # the function that reads the time limit; "": FUNCTION._remaining
     is_claim: bool = False  # its release returns an item, and says whether that was used
     is_shared: bool = False  # other code of this client may get the same node, and release it
-    is_deletable: bool = False  # deleting the node can replace a release that needs disk space
     is_patient: bool = False  # only a persistent rejection ends the retries of its acquisition
 
 
@@ -183,7 +182,7 @@ class Write(Request):
     retry_at = 0.0
     weight = 0  # its share of the session's window of bytes
     is_filler = False
-    node: Optional[Tuple[str, int]] = None  # the grant, if deleting it can replace this call
+    nodes: Sequence[Tuple[str, int]] = ()  # of a release: they are deleted if it cannot run
 
     def __init__(self, method: str, args: Sequence[Any], options: Dict[str, Any],
                  wait: Optional[float] = None) -> None:
@@ -215,11 +214,8 @@ class Write(Request):
         self.body = _encode_write("multi", [[["check", "/", -1]]], {})
 
     def become_delete(self) -> None:
-        """Turns into the deletion of the grant, which needs no disk space."""
-        assert self.node
-        self.method, self.body = "delete", _encode_write("delete", self.node[:1],
-                                                         {"guard": [self.node]})
-        self.node = None
+        """Turns into the deletion of the grant's first node, which needs no disk space."""
+        self.method, self.body, self.nodes = "delete", cleanup_delete(self.nodes[0]).body, ()
 
 
 def _encode_write(method: str, args: Sequence[Any], options: Dict[str, Any]) -> bytes:
@@ -230,4 +226,11 @@ def cleanup_call(function: str, args: Dict[str, Any]) -> Write:
     """Returns a call that gives something back. It is never withdrawn."""
     write = Write("call", (function, args), {})
     write.function, write.insistent, write.uncancellable = function, True, True
+    return write
+
+
+def cleanup_delete(node: Tuple[str, int]) -> Write:
+    """Returns the deletion of a grant's node. A recipe treats it like the end of the session."""
+    write = Write("delete", node[:1], {"guard": [node]})
+    write.insistent = write.is_release = True
     return write

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import heapq
 import math
-from typing import TYPE_CHECKING, Any, Dict, List, Optional
+from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, Tuple
 
 from ..errors import Error
 from .connection import Connection
-from .request import RETRIED, RETRY_HERE, Write, is_temporary, retry_delay
+from .request import RETRIED, RETRY_HERE, Write, cleanup_delete, is_temporary, retry_delay
 from .timers import Timer, clock
 
 if TYPE_CHECKING:
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 RETRY_S = {"busy": 10, "disk_full": 5}  # how long a write is retried after these rejections
 # After this long without a rejection, a call has been waiting, and its retry period restarts.
 REJECTION_GAP_S = 10
+RECIPE_ERRORS = ("refused", "script_failed", "no_recipe", "no_function")
 MALFORMED = ("bad_params", "bad_option", "unknown_method", "bad_path", "too_large")
 # Limits for the results that no write has acknowledged. The overhead also limits their number.
 ACK_SOON_BYTES, ACK_NOW_BYTES, RESULT_OVERHEAD_BYTES = 8 << 10, 1 << 20, 128
@@ -97,6 +98,8 @@ class Session:
         if error and error.name in RETRIED:
             self._retry(write, connection, error)
             return
+        if error and error.name in RECIPE_ERRORS:
+            self._delete(write.nodes)
         if not write.is_filler and _may_be_unnumbered(error, result):
             self.engine.write_answered(write, result, error)
             write.become_filler()
@@ -112,8 +115,9 @@ class Session:
         heapq.heappush(self.unsent, write.seq)
         if error.name not in RETRY_S:
             write.unsure = True
-        elif write.node and error.name == "disk_full" and not is_temporary(error):
-            write.become_delete()  # the recipes treat it like the end of the session
+        elif write.nodes and error.name == "disk_full" and not is_temporary(error):
+            self._delete(write.nodes[1:])
+            write.become_delete()
             return
         elif _should_abandon(write, error):
             write.abandoned = error
@@ -126,6 +130,11 @@ class Session:
             self.engine.log_retry(write, error, write.retry_at - clock())
         else:
             self.engine.link.drop(str(error))
+
+    def _delete(self, nodes: Sequence[Tuple[str, int]]) -> None:
+        """Gives a grant back although its release function cannot run."""
+        for node in nodes:
+            self.engine.backlog.add(cleanup_delete(node))
 
     def _close_number(self, write: Write, size: int) -> None:
         del self.open[write.seq]
