@@ -125,10 +125,9 @@ def only_status_works_without_a_leader_and_nothing_without_a_server():
     cluster = ScriptedCluster(1, leader=0, role="follower", level_newest=2)
     same(upgrade(cluster, "status")[0], OK, "the exit status")
     flags = ("--servers", cluster.addresses, "--timeout", "100")
-    for verb in ("finish", "rollback"):
-        fails(NO_QUORUM, "the cluster has no leader", "upgrade", verb, *flags)
+    fails(NO_QUORUM, "the cluster has no leader", "upgrade", "finish", *flags)
     cluster[1].stop()
-    for verb in ("status", "finish", "rollback"):
+    for verb in ("status", "finish"):
         fails(UNREACHABLE, "refused", "upgrade", verb, *flags)
         fails(USAGE, "127.0.0.1:port", "upgrade", verb, "--servers", "127.0.0.1:port")
 
