@@ -145,7 +145,15 @@ tidelock_layer(backup core/backup tl_machine)
 tidelock_layer(archive core/archive tl_backup)
 tidelock_layer(replica core/replica tl_resolver)
 tidelock_layer(log core/log tl_paxos Threads::Threads)
-tidelock_layer(state core/state tl_tree ${ROCKSDB_LIB})
+tidelock_layer(state core/state tl_tree ${ROCKSDB_LIB} stdc++)
+# The one C++ file gets no sanitizers or link-time optimization, so it works with any C compiler.
+enable_language(CXX)
+set(CMAKE_C_LINKER_PREFERENCE 100) # that compiler still links
+add_library(rocks_cxx OBJECT core/state/rocks_stopped_key.cc)
+target_include_directories(rocks_cxx PRIVATE ${PROJECT_SOURCE_DIR})
+set_target_properties(rocks_cxx PROPERTIES COMPILE_OPTIONS "-O2;-fno-exceptions;-fno-lto" CXX_STANDARD 20
+                      POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden)
+target_sources(tl_state PRIVATE $<TARGET_OBJECTS:rocks_cxx>)
 tidelock_layer(lua "lua/sandbox;lua/api;lua/host" tl_resolver PkgConfig::LUA PkgConfig::TL_MSGPACK m)
 tidelock_layer(trial lua/trial tl_lua)
 tidelock_layer(sasl core/sasl tl_base)

@@ -37,7 +37,7 @@ MAINTAINER=$maintainer perl -pi -e 's/\@MAINTAINER\@/$ENV{MAINTAINER}/' debian/c
 # --- packages ---
 
 export SOURCE="$source" BUILD="${TIDELOCK_BUILD:-$folder/build}"
-dpkg-checkbuilddeps -I # ignores build-essential, because C++ is not needed
+dpkg-checkbuilddeps -I # ignores build-essential, which may not be installed as a whole
 DEB_RULES_REQUIRES_ROOT=no debian/rules binary >"$work/log" 2>&1 || {
     tail -n 40 "$work/log" >&2
     exit 1

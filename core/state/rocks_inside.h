@@ -3,7 +3,6 @@
  *     rocks_open.c        options, opening, reopening, closing
  *     rocks.c             reading
  *     rocks_seek.c        the event loop's iterator
- *     rocks_stopped_key.c where an iterator gave up
  *     rocks_write.c       background flushes, filling a new state
  *     rocks_blocks.c      the size of blocks, which limits the memory for indexes
  *     rocks_free_space.c  free disk space
@@ -50,8 +49,8 @@ static inline bool rocks_is_incomplete(const char *error)
            bytes_begin_with(bytes_str(error), BYTES_LIT("Result incomplete"));
 }
 
-/* The key at which an iterator gave up after max_skippable_internal_keys. Returns false if this
- * build of RocksDB cannot tell, and a seek then never pauses among its tombstones. */
+/* The key at which an iterator gave up after max_skippable_internal_keys. Returns false if
+ * RocksDB cannot tell. */
 bool rocks_stopped_key(rocksdb_iterator_t *iterator, struct buf *key);
 
 /* Deletes the partial files that a crash or a failed write left. Returns 0, or an error

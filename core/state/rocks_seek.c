@@ -4,7 +4,10 @@
  * a number of them. The seek then continues at the key where RocksDB stopped. */
 #include "core/state/rocks_inside.h"
 
+#include <stdlib.h>
+
 #include "core/base/os_time.h"
+#include "core/state/rocks_stopped_key.h"
 
 enum { SKIPPED_MAX = 128 }; /* each entry may have 1 MB */
 
@@ -113,29 +116,46 @@ static bool is_past_limit(const struct rocks_effort *effort, const struct buf *a
     return effort->limit.ptr != NULL && is_beyond(buf_bytes(at), effort->limit, direction);
 }
 
+bool rocks_stopped_key(rocksdb_iterator_t *iterator, struct buf *key)
+{
+    size_t len = 0;
+    char *copy = rocks_stopped_key_dup(iterator, &len);
+
+    if (copy == NULL) return false;
+    buf_set(key, bytes_of(copy, len));
+    free(copy);
+    return true;
+}
+
+/* Moves `at` to the key at which the iterator gave up. False: that is no progress. */
+static bool follow_stop(const struct rocks *r, enum kv_direction direction, struct buf *at)
+{
+    struct buf stop = { 0 };
+    const bool is_further = rocks_stopped_key(r->iterator, &stop) &&
+                            is_beyond(buf_bytes(&stop), buf_bytes(at), direction);
+
+    if (is_further) buf_set(at, buf_bytes(&stop));
+    buf_fini(&stop);
+    return is_further;
+}
+
 /* `at` is where it begins, at or beyond `from`, and follows the iterator's stops. */
 static enum kv_step iterator_search(struct rocks *r, struct bytes prefix, struct bytes from,
                                     enum kv_direction direction,
                                     struct rocks_effort *effort, struct buf *at)
 {
     enum kv_step step = iterator_move(r, from, buf_bytes(at), direction);
-    struct buf stop = { 0 };
 
     for (uint64_t skipped_max = SKIPPED_MAX; step == KV_PAUSED;) {
         effort->deleted += skipped_max;
-        if (rocks_stopped_key(r->iterator, &stop) &&
-            is_beyond(buf_bytes(&stop), buf_bytes(at), direction)) {
-            buf_set(at, buf_bytes(&stop));
-            if (is_past_limit(effort, at, direction) ||
-                os_us(CLOCK_MONOTONIC) >= effort->until_us)
-                break;
-        } else {
+        if (!follow_stop(r, direction, at))
             iterator_make(r, prefix,
                           skipped_max *= 2); /* as for a key with many versions */
-        }
+        else if (is_past_limit(effort, at, direction) ||
+                 os_us(CLOCK_MONOTONIC) >= effort->until_us)
+            break;
         step = iterator_move(r, from, buf_bytes(at), direction);
     }
-    buf_fini(&stop);
     return step;
 }
 
