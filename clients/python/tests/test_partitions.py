@@ -28,7 +28,7 @@ def test_ctrl_c_stops_the_tasks_and_waits_for_their_last_writes(server, other, p
 
 
 @in_loop
-async def test_a_cancelled_task_can_write_and_a_stray_cancellation_restarts_it(client, _, path):
+async def test_a_cancelled_task_writes_and_a_stray_cancellation_restarts_it(client, server, path):
     runs, running = [], asyncio.Event()
 
     async def task(partition):
@@ -49,7 +49,7 @@ async def test_a_cancelled_task_can_write_and_a_stray_cancellation_restarts_it(c
 
 
 @in_loop
-async def test_a_task_of_the_wrong_kind_ends_the_loop(client, _, other, path):
+async def test_a_task_of_the_wrong_kind_ends_the_loop(client, server, other, path):
     with pytest.raises(tidelock.BadArgument, match="async function"):
         await client.run_partitions(path, 2, lambda _: None)
     with pytest.raises(tidelock.BadArgument, match="plain function"):
