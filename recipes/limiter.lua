@@ -14,6 +14,7 @@
 --           R2  The time is the service's clock: no wall clock moves it, and it stands still
 --               while nobody leads.
 --           R3  Nobody is given tokens while an earlier call waits for some.
+--           R4  A bucket that the recipe created is deleted when unused, but only once it is full again.
 -- Liveness  The first call that waits runs again when there will be enough for it, each
 --           other one when the one before it has gone.
 
@@ -22,6 +23,9 @@ limiter.about = { _declarations = 1, _doc = "A rate limiter that all clients sha
 
 local TOKEN <const> = 1000 -- a token in the parts in which it is counted
 local LATE_MS <const> = 50 -- that a waiting call runs after its time
+local TRANSIENT <const> = { transient = true }
+local TRANSIENT_MS_MIN <const> = 30000 -- that a transient node stays after its last use
+local TTL_MS_MAX <const> = 366 * 24 * 3600000 -- a slower bucket stays
 local NUMBER_MAX <const> = 1000000000 -- so that no product below is too large
 
 local function check(tx, args)
@@ -43,15 +47,6 @@ local function read(tx, path, burst)
     tx:fail(("%s is not a token bucket: the node has other data"):format(path), { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(parts)), math.tointeger(tonumber(since))
-end
-
-local function write(tx, path, parts, now)
-  local text <const> = parts .. " at " .. now
-  if tx:exists(path) then
-    tx:set(path, text)
-  else
-    tx:create(path, text, { parents = true })
-  end
 end
 
 -- What flows in, in parts of a token. After a while that fills any bucket it does not
@@ -80,6 +75,17 @@ end
 -- In how many milliseconds so many parts of a token flow in: 1 at least.
 local function time_for(parts, rate, per)
   return math.max(1, math.ceil(1.0 * parts * per / (rate * TOKEN)))
+end
+
+-- R4. A transient node is cheaper to update than one with a TTL, but may go sooner. A user's node stays.
+local function write(tx, path, text, fill_ms)
+  local is_brief <const> = fill_ms <= TRANSIENT_MS_MIN
+  local stat <const> = not is_brief and tx:stat(path)
+  if stat and stat.ttl > 0 and stat.ttl < fill_ms and stat.numChildren == 0 then tx:delete(path) end -- a new rate
+  if tx:exists(path) then return tx:set(path, text, is_brief and TRANSIENT or nil) end
+  local is_ever_full <const> = fill_ms <= TTL_MS_MAX
+  tx:create(path, text, { parents = true, transient = is_ever_full,
+                          ttl = not is_brief and is_ever_full and math.tointeger(fill_ms) or nil })
 end
 
 limiter.about.take = {
@@ -134,7 +140,7 @@ function limiter.take(tx, args)
     return tx:wait(args.path, { within = time_for(missing, args.rate, per) })
   end
   if mine then tx:leave(args.path) end
-  write(tx, args.path, parts - cost * TOKEN, now)
+  write(tx, args.path, parts - cost * TOKEN .. " at " .. now, time_for(burst * TOKEN, args.rate, per))
   local left <const> = math.min(burst, (parts - cost * TOKEN) // TOKEN)
   return { allowed = true, left = left, wait_ms = 0 }
 end

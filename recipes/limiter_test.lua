@@ -164,3 +164,29 @@ explore("no more tokens are given than have flowed in", {
   completes = { "limiter.take" },
   keeps = { "/bucket" },
 })
+
+test("a bucket is deleted when unused, but not before it is full again", function(t)
+  for _, per in ipairs { 30000, 3600000 } do
+    local args <const> = { path = "/users/ann", rate = 1, per = per }
+    for _ = 1, 4 do
+      t:ok(t:call("limiter.take", args).allowed)
+      t:advance(per - 100)
+      t:ok(not t:call("limiter.take", args).allowed)
+      t:advance(100)
+    end
+    t:advance(200000)
+    t:ok(not t:exists("/users"))
+  end
+end)
+
+test("a bucket whose rate is lowered keeps its state, and a user's node stays", function(t)
+  t:create("/mine")
+  for i, path in ipairs { "/mine", "/brief", "/slow" } do
+    t:call("limiter.take", { path = path, rate = 2, per = i == 3 and 60000 or 1000 })
+    t:call("limiter.take", { path = path, rate = 2, per = 3600000 })
+    t:advance(600000)
+    t:ok(not t:call("limiter.take", { path = path, rate = 2, per = 3600000 }).allowed, path)
+  end
+  t:advance(4000000)
+  t:ok(t:exists("/mine") and not t:exists("/slow"))
+end)

@@ -152,6 +152,12 @@ function partitions.assigned(tx, args)
   return { partitions = mine }
 end
 
+local function check_assigned(tx, args)
+  if assignee(update_assignment(tx, args), args.partition) ~= args.member then
+    tx:fail(("partition %d is not assigned to this worker"):format(args.partition), { code = "not_assigned" })
+  end
+end
+
 partitions.about.acquire = {
   doc = "Waits until the previous owner of an assigned partition has released it, or has lost it and its lock delay " ..
         "has passed. Then acquires the partition.",
@@ -167,12 +173,12 @@ partitions.about.acquire = {
   errors = { not_member = NOT_MEMBER, not_assigned = "The partition is not assigned to this worker." },
 }
 function partitions.acquire(tx, args)
-  if assignee(update_assignment(tx, args), args.partition) ~= args.member then
-    tx:fail(("partition %d is not assigned to this worker"):format(args.partition), { code = "not_assigned" })
-  end
   local path <const> = args.path .. "/" .. args.partition
+  local has_waited <const> = tx:place(path) ~= nil
+  if not has_waited then check_assigned(tx, args) end
   local is_mine <const>, wait <const> = tx:take_turn(path, path .. "/holder")
   if not is_mine then return wait end
+  if has_waited then check_assigned(tx, args) end -- P2
   local grant <const> = tx:grant(path .. "/holder", nil, args)
   grant.partition = args.partition
   return grant

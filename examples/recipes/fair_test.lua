@@ -4,13 +4,17 @@ local function taker(t, kind)
   return session:start("fair." .. kind, { path = "/f" })
 end
 
+local function release(t, call)
+  t:call(call:value().release, call:value())
+end
+
 test("readers share, a writer waits for all of them", function(t)
   local one <const>, two <const> = taker(t, "read"), taker(t, "read")
   local writer <const> = taker(t, "write")
   t:ok(not one:waits() and not two:waits() and writer:waits())
-  t:call("fair.release", two:value())
+  release(t, two)
   t:ok(writer:waits())
-  t:call("fair.release", one:value())
+  release(t, one)
   t:ok(not writer:waits())
 end)
 
@@ -18,9 +22,9 @@ test("a reader does not overtake a waiting writer", function(t)
   local reader <const> = taker(t, "read")
   local writer <const>, late <const> = taker(t, "write"), taker(t, "read")
   t:ok(writer:waits() and late:waits())
-  t:call("fair.release", reader:value())
+  release(t, reader)
   t:ok(not writer:waits() and late:waits())
-  t:call("fair.release", writer:value())
+  release(t, writer)
   t:ok(not late:waits())
 end)
 
@@ -37,7 +41,7 @@ test("exclusion holds for a random order of releases", function(t)
       end
     end
     t:ok(writers + math.min(readers, 1) == 1, "writers " .. writers .. ", readers " .. readers)
-    t:call("fair.release", pick.call:value())
+    release(t, pick.call)
     pick.done = true
   end
 end)

@@ -10,6 +10,9 @@
 --           W2  A step is recorded as done at most once.
 local workflow <const> = {}
 
+-- Releasing the grant of `next` without `finish` lets another worker claim the step.
+workflow.about = { next = { grant = {}, waits = true } }
+
 local MINE <const> = { ephemeral = true, parents = true }
 local PARENTS <const> = { parents = true }
 local SIZE_MAX <const> = 2000 -- steps and dependencies of one workflow

@@ -8,10 +8,8 @@ It runs each recipe's own explorations with the limits that CI uses. With --gene
 generated steps and the built-in checks alone. It exits with 1 if a bug no
 longer applies.
 
-Three of the changes cannot be observed with the explorations' steps, and are expected not to be
-found. The expiry of the lock delay's record wakes a call that has no timer. A lock is never
-free while a single-lock call is queued. Calls that all watch the leases still run in their
-order, only more often.
+One of the changes cannot be observed with the explorations' steps, and is expected not to be
+found: calls that all watch the leases still run in their order, only more often.
 """
 import argparse
 import os
@@ -26,28 +24,17 @@ TIDELOCK = os.path.join(BUILD, "bin", "tidelock")
 
 # The recipe, the bug, and the text to replace.
 BUGS = [
-    ("lock", "a waiter watches only the holder",
-     "tx:wait_gone(ahead, holder) --",
-     "tx:wait(holder) --"),
     ("lock", "a new call overtakes the queue",
-     "next_up <const> = not ahead and",
-     "next_up <const> ="),
+     'if tx:check_kind(args.path, "lock") and not tx:delay(holder) then',
+     "if not tx:exists(holder) and not tx:delay(holder) then"),
     ("lock", "release ignores the token", "stat.czxid == token and", ""),
-    ("lock", "cancel stays in the queue",
-     "if args.path then return tx:leave(args.path) end",
-     "if args.path then return end"),
-    ("lock", "no timer for the lock delay",
-     "if delay then return tx:wait(holder, delay_record, { within = delay })",
-     "if delay then return tx:wait(holder, delay_record)"),
     ("lock", "a re-entrant call misses its session's grant",
-     'tx:wait(ahead or holder, tx:owned(args.path .. "/queue") or holder)',
-     "tx:wait(ahead or holder)"),
-    ("rwlock", "a writer ignores readers",
-     'return writes and tx:first(path .. "/readers") or nil',
-     "return nil"),
+     'tx:wait(blocker, tx:owned(args.path .. "/queue") or holder)',
+     "tx:wait(blocker)"),
+    ("rwlock", "a writer ignores readers", ' path .. "/readers/", options)', " options)"),
     ("rwlock", "a cancelled upgrade keeps its mark",
-     "if tx:get(mark) == tx.id then tx:delete(mark) end",
-     ""),
+     "== tx.session then tx:delete(mark) end",
+     "== tx.session then end"),
     ("rwlock", "two readers may upgrade", "tx:exists(mark) and tx:get(mark) ~= tx.id", "false"),
     ("semaphore", "waiters miss a resize",
      "tx:wait(path, table.unpack(directories))",
@@ -62,15 +49,15 @@ BUGS = [
      "tx:wait(path, tx:previous(leaver) or tx:first(members))",
      "tx:wait(path)"),
     ("barrier", "a cancelled member still counts",
-     "if tx:exists(mine) then tx:delete(mine) end",
-     ""),
+     "== tx.session then tx:delete(mine) end",
+     "== tx.session then end"),
     ("latch", "waiters miss the deletion", ", { deleted = args.path })", ")"),
     ("counter", "waiters watch the wrong node",
      "tx:wait(args.path)",
      'tx:wait(args.path .. "/value")'),
     ("id", "a lease outlives its session",
-     "EPHEMERAL <const> = { ephemeral = true,",
-     "EPHEMERAL <const> = {"),
+     "tx:grant(lease_of(args.path, number), nil, NO_DELAY)",
+     "{ path = tx:create(lease_of(args.path, number), nil, { parents = true }), token = tx.zxid }"),
     ("id", "later waiters watch only the leases",
      'tx:wait(ahead or args.path .. "/leases")',
      'tx:wait(args.path .. "/leases")'),

@@ -23,7 +23,7 @@ done
 # A directory activates the triggers of all its recipes.
 mkdir "$dir/scale"
 cp tests/docs/scale.lua tests/docs/scale_test.lua "$dir/scale"
-cp examples/recipes/features.lua examples/recipes/partitions.lua examples/recipes/workflow.lua "$dir/scale"
+cp examples/recipes/features.lua examples/recipes/workflow.lua "$dir/scale"
 for name in drafts gpus offers shifts wallet; do
     cp "$dir/$name.lua" "$dir/scale"
 done

@@ -180,17 +180,50 @@ function tx:lease(path) end
 ---@return integer? weight
 function tx:delay(path) end
 
---- Creates a holder's ephemeral node with a lock delay (default 5000 ms), and returns its path.
+---@class tidelock.Grant
+---@field path string
+---@field token integer
+---@field paths? string[]
+---@field remaining? integer
+
+--- Creates a holder's ephemeral node with a lock delay (default 5000 ms) and an optional time limit.
 ---@param path string
 ---@param data? string
----@param delay? integer
----@return string
-function tx:grant(path, data, delay) end
+---@param options? { delay: integer?, max_hold: integer? }
+---@return tidelock.Grant
+function tx:grant(path, data, options) end
 
---- Deletes a node of `tx:grant`, and returns its delay, or nil for the default.
+--- Deletes the nodes of a grant. Returns whether they were held, and the delay that was chosen.
+---@param grant tidelock.Grant|string
+---@return boolean released
+---@return integer? delay
+function tx:release(grant) end
+
+--- Ends a grant of this recipe against its holder's will, and starts its lock delay.
+---@param grant tidelock.Grant|string
+---@return boolean
+function tx:revoke(grant) end
+
+--- The milliseconds that a holder can rely on its time limit.
 ---@param path string
 ---@return integer?
-function tx:release(path) end
+function tx:remaining(path) end
+
+--- True if no call is ahead in the queue at `path` and the nodes are free. Otherwise return the second result.
+---@param path string
+---@param ... string|{ data: string?, try: boolean? }
+---@return boolean is_mine
+---@return any wait
+function tx:take_turn(path, ...) end
+
+--- Reserves the path for this kind of recipe (default: the recipe's name) while it is in use.
+---@param path string
+---@param kind? string
+function tx:claim(path, kind) end
+
+--- Lets the rest of the run finish work beyond a quota. With "data", no nodes may be added.
+---@param kind? "data"
+function tx:overdraft(kind) end
 
 --- Creates a node and returns its path.
 ---@param path string
@@ -287,7 +320,7 @@ function tx:fail(code, message, details) end
 ---@param data string?
 function tx:validate(path, data) end
 
---- Fails with the code `wrong_kind` if a built-in recipe other than `recipe` uses the path.
+--- Fails with the code `wrong_kind` if a kind of recipe other than `recipe` uses the path.
 ---@param path string
 ---@param recipe string
 ---@param token? integer

@@ -1,17 +1,14 @@
-"""fleets.py -- the partition workers and the release train of examples/ work.
+"""fleets.py -- the release train of examples/ works.
 
-Method: they run as a user would run them. One worker exits, and another takes over its work.
+Method: its programs run as a user would run them.
 """
 import os
 import subprocess
 import sys
-from collections import Counter
-from typing import List
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
-from tidelock import (BIN, TIDELOCK, Cluster, Connection, begin,  # noqa: E402
-                      rule, run, same, wait_for)
+from tidelock import BIN, TIDELOCK, Cluster, begin, rule, run, same  # noqa: E402
 
 EXAMPLES = os.path.join(HERE, "../../../examples/recipes")
 LIMIT = 20
@@ -39,30 +36,6 @@ def lua(name: str, *arguments: str) -> "subprocess.Popen[str]":
 def told(program: "subprocess.Popen[str]") -> str:
     assert program.stdout is not None
     return program.stdout.readline()
-
-
-def owners() -> List[int]:
-    """How many partitions each worker has."""
-    with Connection(cluster.servers) as c:
-        counts = Counter(node["stat"]["ephemeralOwner"]
-                         for node in c.call("tree", "/stream")["nodes"]
-                         if node["path"].startswith("/stream/owners/"))
-    return sorted(counts.values())
-
-
-@rule
-def partitions_are_shared_by_the_workers_that_are_there() -> None:
-    tidelock("recipe", "put", os.path.join(EXAMPLES, "partitions.lua"))
-    tidelock("call", "partitions.set", '{"path": "/stream", "count": 4}')
-    ann, bob = (lua("partitions_worker", name) for name in ("ann", "bob"))
-    wait_for(lambda: owners() == [2, 2], "both have their part")
-    ann.terminate()
-    wait_for(lambda: owners() == [4], "the one that is left has all")
-    bob.terminate()
-    read = [int(tidelock("get", "/offsets/%d" % i)) for i in range(4)]
-    assert min(read) > 0, read
-    for worker in (ann, bob):
-        worker.communicate(timeout=LIMIT)
 
 
 @rule

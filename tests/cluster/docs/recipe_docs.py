@@ -76,6 +76,20 @@ def the_commands_of_each_example_page_work() -> None:
 
 
 @rule
+def a_users_own_lock_works_from_python_and_the_shell() -> None:
+    page = os.path.join(DOCS, "recipes/your-own-lock.md")
+    save_recipes(page)
+    deploy, use = blocks(page, "sh")
+    shell(deploy)
+    with open(os.path.join(directory, "own_lock.py"), "w", encoding="utf-8") as file:
+        file.write(blocks(page, "python")[0])
+    python = os.path.join(HERE, "../../clients/python/run")
+    assert int(shell(shell(python + " compat own_lock.py"))) > 0
+    same(shell("tidelock get /report"), "written under the lock", "the guarded write")
+    same(shell(use), "all of /sales is mine\n", "the command's output")
+
+
+@rule
 def a_dry_run_and_a_profile_mention_the_lines_shown() -> None:
     save_recipes(os.path.join(DOCS, "recipes/tutorial.md"))
     shell("""tidelock recipe put stock.lua
