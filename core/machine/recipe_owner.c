@@ -241,8 +241,11 @@ static void suggest_function(struct owner_scope *s, struct permission_request *c
     caller->recipe[0] = '\0';
     if (strcmp(caller->name, s->owner.name) == 0) return;
     if (call->recipe.len + 1 + call->function.len >= sizeof caller->recipe) return;
+    struct bytes suffix = call->function;
+    const struct bytes function = bytes_cut(&suffix, '.'); /* as in rules_function() */
+
     snprintf(caller->recipe, sizeof caller->recipe, "%.*s.%.*s", PRINTED(call->recipe),
-             PRINTED(call->function));
+             PRINTED(function));
 }
 
 /* --- entering and leaving --- */

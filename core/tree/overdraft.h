@@ -1,9 +1,9 @@
-/* overdraft.h -- lets the built-in recipes finish work at a quota and on a full disk.
+/* overdraft.h -- lets recipes finish work at a quota, and the built-in ones also on a full disk.
  *
  * Claiming an item or recording that a member has left takes space before it frees any. Such a
- * function runs with an overdraft (lua/host/host_overdraft.c). It adds a fixed amount for each item,
+ * function runs with an overdraft (lua/api/tx_overdraft.c). It adds a fixed amount for each item,
  * member or waiting call, and adds no items or members. The triggers of a release share its overdraft
- * and may write anything, and users may edit a recipe's nodes. So an overdraft has a ceiling. Pure. */
+ * and may write anything, as may users' recipes. So an overdraft has a ceiling. Pure. */
 #ifndef CORE_TREE_OVERDRAFT_H
 #define CORE_TREE_OVERDRAFT_H
 

@@ -438,7 +438,7 @@ static void leave(lua_State *L, struct tx_run *run, struct bytes place)
 
     raise_if(L, err, buf_bytes(&run->note));
     /* Its turn has come. A standby must not fail just when it has to take over. */
-    run->tx->overdraft = OVERDRAFT_ALL;
+    tx_allow_overdraft(run, OVERDRAFT_ALL);
 }
 
 int tx_object_leave(lua_State *L)

@@ -32,11 +32,10 @@ enum { GRACE_MS = 250, DRIFT = 500 };
 static lua_Integer option_ms(lua_State *L, const char *name, lua_Integer min,
                              lua_Integer max)
 {
-    const int type = lua_getfield(L, AT_OPTIONS, name);
-    int is_whole = 0;
-    const lua_Integer ms = type == LUA_TNUMBER ? lua_tointegerx(L, -1, &is_whole) : -1;
+    lua_Integer ms = -1;
 
-    if (type != LUA_TNIL && !value_is_null(L, -1) && (!is_whole || ms < min || ms > max)) {
+    if (lua_getfield(L, AT_OPTIONS, name) != LUA_TNIL && !value_is_null(L, -1) &&
+        (!value_to_integer(L, -1, &ms) || ms < min || ms > max)) {
         fault_raise(L, ERR_BAD_OPTION, "tx:grant: `%s` must be %I to %I milliseconds", name,
                     min, max);
     }
@@ -145,12 +144,11 @@ static void revoke_node(lua_State *L, int index, const struct node *n)
 /* Pushes the grant's `path`, and returns its token. */
 static lua_Integer read_grant(lua_State *L)
 {
-    int is_whole = 0;
-    const bool has_token =
-        lua_istable(L, AT_GRANT) && lua_getfield(L, AT_GRANT, "token") == LUA_TNUMBER;
-    const lua_Integer token = has_token ? lua_tointegerx(L, -1, &is_whole) : 0;
+    lua_Integer token = 0;
 
-    if (!is_whole || lua_getfield(L, AT_GRANT, "path") != LUA_TSTRING)
+    if (!lua_istable(L, AT_GRANT) || lua_getfield(L, AT_GRANT, "token") == LUA_TNIL ||
+        !value_to_integer(L, -1, &token) ||
+        lua_getfield(L, AT_GRANT, "path") != LUA_TSTRING)
         fault_raise(L, ERR_BAD_PARAMS, "pass the `path` and the `token` of the grant");
     return token;
 }

@@ -20,6 +20,8 @@ void tx_charge_writes(lua_State *L, struct tx_run *run, uint64_t count);
 /* Pays for looking up each ancestor of a long path, as a create with missing parents does. */
 void tx_charge_ancestors(lua_State *L, struct bytes path);
 
+void tx_allow_overdraft(struct tx_run *run, enum overdraft wanted); /* in tx_overdraft.c */
+
 /* The time until the lease of the node expires, or -1 if it has none. In tx_lease.c. */
 int64_t tx_lease_left_ms(struct tx *t, struct bytes path);
 

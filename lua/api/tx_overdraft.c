@@ -4,13 +4,19 @@
 
 #include "lua/api/tx_inside.h"
 
+/* A full disk's reserve is shared, and only the built-in recipes' writes have a known size. */
+void tx_allow_overdraft(struct tx_run *run, enum overdraft wanted)
+{
+    if (wanted > run->tx->overdraft && (run->is_built_in || !run->tx->full))
+        run->tx->overdraft = wanted;
+}
+
 int tx_object_overdraft(lua_State *L)
 {
     static const char *const kinds[] = { "data", "nodes", NULL };
-    struct tx *t = tx_run_of(L)->tx;
-    const enum overdraft wanted =
-        luaL_checkoption(L, 2, "nodes", kinds) == 0 ? OVERDRAFT_DATA : OVERDRAFT_ALL;
+    struct tx_run *run = tx_run_of(L);
+    const bool only_data = luaL_checkoption(L, 2, "nodes", kinds) == 0;
 
-    if (wanted > t->overdraft) t->overdraft = wanted;
+    tx_allow_overdraft(run, only_data ? OVERDRAFT_DATA : OVERDRAFT_ALL);
     return 0;
 }

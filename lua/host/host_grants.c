@@ -162,18 +162,29 @@ static void check_holder(lua_State *L, const struct tx_run *run, lua_Integer tok
     lua_pop(L, 1);
 }
 
+/* Returns -1 if the field is nil. A whole float becomes an integer. */
+static lua_Integer read_natural(lua_State *L, const struct tx_run *run, int result,
+                                const char *name)
+{
+    lua_Integer n = -1;
+
+    if (lua_getfield(L, result, name) == LUA_TNIL) return n;
+    if (!value_to_integer(L, -1, &n) || n < 0)
+        reject(L, run, "its `token` or `remaining` is not an integer of 0 or more");
+    if (lua_isinteger(L, -1)) return n;
+    lua_pushinteger(L, n);
+    lua_setfield(L, result, name);
+    return n;
+}
+
 static void check_grant(lua_State *L, const struct tx_run *run, int result)
 {
     if (!lua_istable(L, result)) reject(L, run, "its result is not a table");
-    lua_getfield(L, result, "token");
-    if (!lua_isinteger(L, -1)) reject(L, run, "its `token` is not an integer");
-    const lua_Integer token = lua_tointeger(L, -1);
+    const lua_Integer token = read_natural(L, run, result, "token");
 
+    (void) read_natural(L, run, result, "remaining");
     lua_getfield(L, result, "path");
     check_holder(L, run, token);
-    if (lua_getfield(L, result, "remaining") != LUA_TNIL &&
-        (!lua_isinteger(L, -1) || lua_tointeger(L, -1) < 0))
-        reject(L, run, "its `remaining` is not an integer of 0 or more");
     if (lua_getfield(L, result, "paths") == LUA_TNIL) return;
     if (!lua_istable(L, -1) || lua_rawlen(L, -1) == 0)
         reject(L, run, "its `paths` is not a list of paths");

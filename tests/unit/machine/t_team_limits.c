@@ -208,6 +208,20 @@ static void new_work_is_rejected_at_every_limit(void)
     }
 }
 
+static void any_recipe_can_finish_work_at_a_quota_but_not_on_a_full_disk(void)
+{
+    for (enum limit limit = 0; limit < LIMITS; limit++) {
+        const int rejected = limit == FULL_DISK ? ERR_DISK_FULL : ERR_OVER_QUOTA;
+
+        begin_with_nodes();
+        IS(run_at_limit(limit, "tx:overdraft('data') tx:create('/app/own', 'data')"),
+           rejected);
+        IS(run_at_limit(limit, "tx:overdraft() tx:create('/app/own', 'data')"),
+           limit == FULL_DISK ? rejected : 0);
+        end();
+    }
+}
+
 /* `args` is a MessagePack map. */
 static size_t start_built_in(uint64_t as, const char *recipe, const char *function,
                              struct bytes args)
@@ -565,6 +579,7 @@ int main(void)
 {
     TEST(every_built_in_recipe_finishes_its_work_at_every_limit);
     TEST(new_work_is_rejected_at_every_limit);
+    TEST(any_recipe_can_finish_work_at_a_quota_but_not_on_a_full_disk);
     TEST(only_the_triggers_of_a_built_in_call_that_frees_nodes_may_exceed_a_limit);
     TEST(a_worker_waits_for_items_at_a_quota);
     TEST(edits_by_hand_cannot_grow_a_queue_beyond_the_ceiling);
