@@ -41,7 +41,8 @@ static inline const char *elected(void)
     static char text[120];
 
     snprintf(text, sizeof(text),
-             "{\"path\"=>\"/e/leader\", \"token\"=>%d, \"value\"=>\"host-%d\"}",
+             "{\"path\"=>\"/e/leader\", \"release\"=>\"election.resign\", "
+             "\"token\"=>%d, \"value\"=>\"host-%d\"}",
              (int) token(), (int) leader());
     return text;
 }

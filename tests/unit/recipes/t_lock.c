@@ -42,7 +42,8 @@ static const char *granted(void)
 {
     static char text[80];
 
-    snprintf(text, sizeof(text), "{\"path\"=>\"/l/holder\", \"token\"=>%llu}",
+    snprintf(text, sizeof(text),
+             "{\"path\"=>\"/l/holder\", \"release\"=>\"lock.release\", \"token\"=>%llu}",
              (unsigned long long) token());
     return text;
 }
