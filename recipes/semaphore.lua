@@ -29,8 +29,8 @@ local COUNTED_MAX <const> = 1000 -- holders that `state` reads one by one
 
 local GRANT <const> = { path = "path", token = "integer" }
 local DELAY <const> = { "natural?", max = 60000, unit = "milliseconds",
-                        doc = "The lock delay, in milliseconds (default 5000). If the holder loses its permits, they " ..
-                              "stay unavailable for this long." }
+                        doc = "The lock delay, in milliseconds (default 5000). If the holder loses its permits, " ..
+                              "they stay unavailable for this long." }
 
 -- Nil: nobody has set it yet.
 local function limit_of(tx, path)

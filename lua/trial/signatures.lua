@@ -41,8 +41,9 @@ end
 
 local function declared_fields(module, name)
   local about <const> = module.about
-  if type(about) ~= "table" or not about._declarations or not about[name] then return nil end
-  return parse_fields(about[name].args or {})
+  local declared <const> = type(about) == "table" and about[name]
+  if type(declared) ~= "table" or type(declared.args) ~= "table" then return nil end
+  return parse_fields(declared.args)
 end
 
 -- Runs the function until it calls tx:check. Any other use of `tx` ends it with an error.

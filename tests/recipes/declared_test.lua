@@ -54,7 +54,7 @@ test("a result that is not a grant of the caller fails, and writes nothing", fun
     { path = "/lasting", token = t:stat("/lasting").czxid }, { path = other.path, token = other.token },
     { paths = { "/forged", "/lasting" } }, { paths = "/forged" },
   } do
-    t:refused(ann:start("declared.forged", args), "does not match its declaration")
+    t:ok(ann:start("declared.forged", args):error().message:find("does not match its declaration"))
     t:ok(not t:exists("/forged"))
   end
 end)
@@ -138,7 +138,8 @@ test("a team's recipe revokes the grants that it gave, and no others", function(
   local ann <const> = t:session { user = "ann", rules = { "allow pay_lock /pay", "allow lock /pay" } }
   local bob <const> = t:session { user = "bob", rules = "allow pay_lock /pay" }
   local eve <const> = t:session { user = "eve", rules = { "allow pay_lock /pay/eve", "allow read /pay" } }
-  local own <const>, built_in <const> = ann:call("pay_lock.acquire", LOCK), ann:call("lock.acquire", { path = "/pay/b" })
+  local own <const> = ann:call("pay_lock.acquire", LOCK)
+  local built_in <const> = ann:call("lock.acquire", { path = "/pay/b" })
   t:refused(bob:start("pay_lock.revoke", built_in), "not_permitted")
   t:refused(eve:start("pay_lock.revoke", own), "not_permitted")
   t:equal({ bob:call("pay_lock.revoke", own), bob:call("pay_lock.revoke", own) }, { true, false })
