@@ -28,7 +28,7 @@ def container_chains(other_nodes: int) -> Callable[[Greedy], None]:
         tops = ["/greedy/%03d" % i + "x" * 800 for i in range(g.scaled(100))]
         g.multi(["create", top + "/a" * depth, None, {"container": True}]
                 for top in tops for depth in range(100))
-        g.open_session(4000)
+        g.open_session(2000)
         g.create([top + "/a" * 100 for top in tops] +
                  ["/greedy/z%d" % i for i in range(other_nodes)], ephemeral=True)
         g.client.close()

@@ -7,7 +7,7 @@ from typing import Any, List
 
 from greedy import SERVERS
 from secured import Client, Secured
-from tidelock import Closed, Refused
+from tidelock import Closed, Refused, refusal
 
 CALLS_MAX = 1 << 20
 SESSION_MS = 4000
@@ -31,11 +31,9 @@ class Waits:
             self.began[server] = 0
             self.count.value += 1
 
-    def fail(self, error: Exception) -> None:
-        print("# locker: %s" % error, file=sys.stderr, flush=True)
+    def add(self, counter: Any) -> None:
         with self.count.get_lock():
-            self.errors.value += 1
-            self.lost_sessions.value += getattr(error, "name", "") == "session_expired"
+            counter.value += 1
 
     def sorted_ms(self) -> List[float]:
         """A call that has not returned yet counts too."""
@@ -44,9 +42,8 @@ class Waits:
             return sorted(self.ms[:self.count.value] + running)
 
 
-def take_locks(client: Client, server: int, waits: Waits) -> None:
+def take_locks(client: Client, session: int, server: int, waits: Waits) -> None:
     """The workers of the first two servers compete for one lock."""
-    session = client.call("session.open", timeout_ms=SESSION_MS)["id"]
     seqs, renewed = itertools.count(1), time.monotonic()
 
     def call(function: str, **arguments: Any) -> Any:
@@ -66,10 +63,20 @@ def take_locks(client: Client, server: int, waits: Waits) -> None:
 
 
 def lock_worker(cluster: Secured, server: int, waits: Waits) -> None:
+    """After an error, it finds out whether its session has survived, and begins a new one."""
+    session: Any = None
     while True:
         try:
             with cluster.connect("locker", server) as client:
-                take_locks(client, server, waits)
+                if session and refusal(client, "session.attach", session["id"],
+                                       session["secret"]) == "session_expired":
+                    waits.add(waits.lost_sessions)
+                elif session:
+                    client.call("session.close", session["id"])
+                session = None
+                session = client.call("session.open", timeout_ms=SESSION_MS)
+                take_locks(client, session["id"], server, waits)
         except (Closed, Refused) as error:
-            waits.fail(error)
+            print("# locker: %s" % error, file=sys.stderr, flush=True)
+            waits.add(waits.errors)
             time.sleep(0.1)

@@ -75,6 +75,7 @@ class Trial:
         self.watch(self.goal.seconds, greedy.is_alive)
         rate = self.progress.rate()
         if greedy.is_alive():
+            rate += ", stopped"
             self.require(self.is_broken or not self.goal.must_finish, "did not finish")
             os.killpg(greedy.pid, signal.SIGKILL)
         else:
