@@ -40,6 +40,7 @@ struct folder_store {
     const char *done[BUNDLE_RECIPES_MAX]; /* the action to report; NULL: unchanged */
     struct buf ops;
     uint32_t ops_count;
+    bool is_marked;
     uint64_t zxid;
 };
 
@@ -133,10 +134,20 @@ static void put_op(struct folder_store *s, size_t i, const char *kind, uint32_t 
     pack_cstr(&s->ops, recipe_path(s->f, i).text);
 }
 
+/* Without a check, the servers take the transaction for a program's, which may not bring back a
+ * replaced source. */
+static void mark_as_deliberate(struct folder_store *s, size_t i)
+{
+    if (s->is_marked) return;
+    s->is_marked = true;
+    put_op(s, i, "check", 2);
+}
+
 static void put_source(struct folder_store *s, size_t i, struct bytes source)
 {
     if (s->stand[i].node.has_data) {
         pending_timers_read(s->o, &s->remote, s->f->at[i].name, &s->stand[i].timers);
+        mark_as_deliberate(s, i);
         put_op(s, i, "set", 4);
         pack_bin(&s->ops, source);
         pack_uint(&s->ops, s->stand[i].node.version);

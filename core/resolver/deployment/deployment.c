@@ -6,6 +6,7 @@
 #include "core/resolver/deployment/deployments.h"
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/deployment/recipe_totals.h"
+#include "core/resolver/deployment/replaced_sources.h"
 #include "core/tree/path.h"
 
 struct deployment {
@@ -13,7 +14,7 @@ struct deployment {
     struct buf aborted;            /* likewise */
     bool unchecked;                /* sources may have been stored without recipe_check() */
     struct kv_overlay changed_set; /* the keys are the names in `changed` */
-    struct buf why;
+    struct buf why, details;
 };
 
 void deployments_clear(struct resolver *r)
@@ -85,7 +86,8 @@ static int ops_scan(struct resolver *r, struct deployment *d)
     return code;
 }
 
-static int sources_change(struct resolver *r, struct deployment *d)
+/* Replaced sources are checked last: an older release starts only if it fits the stored data. */
+static int sources_change(struct resolver *r, const struct request *q, struct deployment *d)
 {
     int code = migration_check_pinned(r, &d->changed_set, &d->why);
 
@@ -93,6 +95,7 @@ static int sources_change(struct resolver *r, struct deployment *d)
         code = dependents_update(r, &d->changed, &d->changed_set, d->unchecked, &d->why);
         if (code == 0) code = recipe_totals_admit(r, buf_bytes(&d->changed), &d->why);
         if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
+        if (code == 0) code = replaced_sources_check(r, q, &d->why, &d->details);
         code = dependents_end(r, code, &d->why);
     }
     if (code != ERR_PENDING || is_put_off(r)) return code;
@@ -105,12 +108,22 @@ static int deploy(struct resolver *r, const struct request *q, struct deployment
     int code = ops_scan(r, d);
 
     if (code == 0) wants_scan(r, q, d);
-    if (code == 0 && d->changed.len > 0) code = sources_change(r, d);
+    if (code == 0 && d->changed.len > 0) code = sources_change(r, q, d);
     for (struct reader names = reader_of(buf_bytes(&d->aborted));
          code == 0 && reader_left(&names) > 0 && txn_fits(r, 0);) {
         migration_abort(r, read_bytes(&names, SIZE_MAX));
     }
     return code;
+}
+
+static void reject(struct resolver *r, const struct asker *a, int code,
+                   const struct deployment *d)
+{
+    script_result_clear(&r->out);
+    r->out.code = code;
+    buf_put_bytes_raw(&r->out.message, buf_bytes(&d->why));
+    buf_put_bytes_raw(&r->out.value, buf_bytes(&d->details));
+    txn_refuse_script(r, a);
 }
 
 bool deployment_finish(struct resolver *r, const struct asker *a, const struct request *q)
@@ -126,11 +139,12 @@ bool deployment_finish(struct resolver *r, const struct asker *a, const struct r
     tx_unasked_end(&r->tx, unasked);
     const bool put_off = is_put_off(r);
 
-    if (code != 0 && !put_off) txn_refuse(r, a, code, buf_bytes(&d.why), -1);
+    if (code != 0 && !put_off) reject(r, a, code, &d);
     buf_fini(&d.changed);
     kv_overlay_fini(&d.changed_set);
     buf_fini(&d.aborted);
     buf_fini(&d.why);
+    buf_fini(&d.details);
     return code == 0 && !put_off;
 }
 
