@@ -26,8 +26,7 @@ static uint32_t node_bit(uint32_t id)
 
 /* --- requests --- */
 
-/* True if a member is reported as unresponsive. Older servers omit the `answers` field, and the
- * result is then false. */
+/* True if a member is reported as unresponsive. Only the leader sends the field `answers`. */
 static bool is_silent(const msgpack_object *member)
 {
     const msgpack_object *answers = rpc_member(member, "answers");
@@ -36,23 +35,20 @@ static bool is_silent(const msgpack_object *member)
            !answers->via.boolean;
 }
 
-static void take_members(struct server_status *a, const msgpack_object *members,
-                         uint64_t chosen)
+static void take_members(struct server_status *a, struct items members, uint64_t chosen)
 {
-    if (members == NULL || members->type != MSGPACK_OBJECT_MAP) return;
-    for (uint32_t i = 0; i < members->via.map.size; i++) {
-        const msgpack_object_kv *kv = &members->via.map.ptr[i];
-        const uint64_t id = rpc_uint(&kv->key, 0);
+    while (items_next(&members)) {
+        const uint64_t id = field_uint(members.item, "id");
 
         if (id == 0 || id > NODES_MAX) continue;
         const uint32_t bit = node_bit((uint32_t) id);
 
         a->members |= bit;
-        if (is_silent(&kv->val)) a->silent |= bit;
-        if (bytes_equal(field_bytes(&kv->val, "kind"), BYTES_LIT("voter")))
+        if (is_silent(members.item)) a->silent |= bit;
+        if (bytes_equal(field_bytes(members.item, "kind"), BYTES_LIT("voter")))
             a->voters |= bit;
-        if (field_is_true(&kv->val, "disk_full")) a->full |= bit;
-        if (field_uint(&kv->val, "chosen") + LATE_SLOTS < chosen) a->late |= bit;
+        if (field_is_true(members.item, "disk_full")) a->full |= bit;
+        if (field_uint(members.item, "chosen") + LATE_SLOTS < chosen) a->late |= bit;
     }
 }
 
@@ -90,7 +86,7 @@ static void take_status(void *ctx, const msgpack_object *result)
     a->time_ahead_s = field_uint(result, "time_ahead_ms") / 1000;
     a->has_migrations = field_is_true(result, "has_migrations");
     take_limits(a, field_items(result, "limits_reached"));
-    take_members(a, rpc_member(result, "members"), field_uint(result, "chosen"));
+    take_members(a, field_items(result, "members"), field_uint(result, "chosen"));
 }
 
 /* --- comparing --- */

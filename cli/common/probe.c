@@ -19,28 +19,14 @@ enum {
 
 /* --- the answer --- */
 
-/* A member's id is an integer, or text that holds one. */
-static uint32_t member_id(const msgpack_object *key)
+static void take_members(struct probe *p, struct items members)
 {
-    const struct bytes name = rpc_bytes(key);
-    char text[16] = "";
-    uint64_t id = rpc_uint(key, 0);
-
-    if (name.len > 0) snprintf(text, sizeof text, "%.*s", PRINTED(name));
-    if (text[0] != '\0' && !options_read_number(text, 1, UINT32_MAX, &id)) return 0;
-    return (uint32_t) id;
-}
-
-static void take_members(struct probe *p, const msgpack_object *members)
-{
-    if (members == NULL || members->type != MSGPACK_OBJECT_MAP) return;
-    for (uint32_t i = 0; i < members->via.map.size && p->members_count < NODES_MAX; i++) {
-        const msgpack_object_kv *kv = &members->via.map.ptr[i];
+    while (p->members_count < NODES_MAX && items_next(&members)) {
         struct probe_member *m = &p->members[p->members_count++];
 
-        m->node = member_id(&kv->key);
-        field_copy(m->client, sizeof m->client, &kv->val, "client");
-        field_copy(m->peer, sizeof m->peer, &kv->val, "peer");
+        m->node = (uint32_t) field_uint(members.item, "id");
+        field_copy(m->client, sizeof m->client, members.item, "client");
+        field_copy(m->peer, sizeof m->peer, members.item, "peer");
     }
 }
 
@@ -62,7 +48,7 @@ static void take_status(void *ctx, const msgpack_object *result)
     field_copy(p->version, sizeof p->version, result, "version");
     field_copy(p->zone, sizeof p->zone, result, "zone");
     p->lead_priority = (uint32_t) rpc_uint(rpc_member(result, "lead_priority"), 0);
-    take_members(p, rpc_member(result, "members"));
+    take_members(p, field_items(result, "members"));
     field_copy(p->access, sizeof p->access, result, "access");
     p->exposed = rpc_is_true(rpc_member(result, "exposed"));
     p->tls_ends = rpc_member(result, "tls_days") != NULL;

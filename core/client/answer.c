@@ -219,6 +219,8 @@ void answer_read_whole(struct answer *a, const msgpack_object *object)
 void answer_fail(struct answer *a, int code, const char *message)
 {
     a->result.lock = NULL;
+    a->result.value = NULL;
+    a->result.value_len = 0;
     a->result.code = code;
     a->result.message = message;
     a->result.name = error_name(code);
@@ -253,24 +255,18 @@ void answer_describe(struct answer *a, const tl_client *c, enum method method, s
     call_params_fini(&p);
 }
 
-void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_object *object)
+bool answer_read_grant(struct answer *a, const tl_client *c, const msgpack_object *grant)
 {
-    const msgpack_object *value = rpc_member(object, "value");
-    const struct bytes path = prefix_strip(c, rpc_bytes(rpc_member(value, "path")));
-    const struct bytes item = rpc_bytes(rpc_member(value, "value"));
+    const struct bytes path = prefix_strip(c, rpc_bytes(rpc_member(grant, "path")));
+    const struct bytes item = rpc_bytes(rpc_member(grant, "value"));
 
-    if (a->result.code != 0) return;
-    if (value == NULL || value->type == MSGPACK_OBJECT_NIL) {
-        answer_fail(a, ERR_REFUSED, "another client holds the lock or is waiting for it");
-    } else if (path.len == 0 || path.len >= sizeof a->lock.path) {
-        answer_fail(a, ERR_BAD_MESSAGE, "the server's response has no lock path");
-    } else {
-        memcpy(a->lock.path, path.ptr, path.len);
-        a->lock.token = rpc_uint(rpc_member(value, "token"), 0);
-        a->result.lock = &a->lock;
-        a->result.data = text_of(&a->data, item);
-        a->result.len = item.len;
-    }
+    a->lock.token = rpc_uint(rpc_member(grant, "token"), 0);
+    if (path.len == 0 || path.len >= sizeof a->lock.path || a->lock.token == 0) return false;
+    memcpy(a->lock.path, path.ptr, path.len);
+    a->result.lock = &a->lock;
+    a->result.data = text_of(&a->data, item);
+    a->result.len = item.len;
+    return true;
 }
 
 void answer_fini(struct answer *a)

@@ -16,10 +16,16 @@
 /* A limit of none: the call takes as long as it takes. */
 #define CALL_LIMIT_NONE UINT64_MAX
 
-enum release {
-    RELEASE_NOT = 0,
-    RELEASE_PLAIN,   /* it only deletes, so it is retried until it succeeds */
-    RELEASE_CREATES, /* it needs disk space; if it is rejected, the grant's node is deleted instead */
+/* What a call has to do with a grant: see grants.h. */
+struct call_grant {
+    const struct grant_function *function; /* NULL: nothing */
+    bool is_typed; /* not tl_call(): the caller gets a tl_lock, or an error for a lost grant */
+    bool is_late;  /* a release of a grant that has no hold */
+    /* Of an acquisition: */
+    const struct grant_function *release;
+    const char *release_name; /* the caller's choice; else NULL */
+    unsigned flags;           /* TL_TRY and the others */
+    bool is_one_unit;         /* as in struct hold */
 };
 
 struct client_call {
@@ -31,19 +37,13 @@ struct client_call {
     tl_reads reads;        /* the client's, or the caller's own */
     uint32_t max_lag_ms;
     uint32_t depth; /* as in tl_call_options */
-    bool reentrant;
     bool whole;            /* the result itself is the value */
     bool persists;         /* also before it is first sent; belongs to no scope */
     bool own_timeout;      /* timeout_ms is the caller's own, so a scope does not replace it */
-    bool is_sure;          /* a built-in release: no timeout keeps it from being sent */
-    bool is_join, is_extend; /* registry.join; queue.extend or queue.retry */
     bool lacks_guard;      /* the application could have passed one */
     bool is_pause;         /* nothing is sent: it succeeds after stop_after_ms */
     uint64_t stop_after_ms; /* then it is cancelled and ends with ERR_TIMEOUT; NEVER_MS */
-    const char *give_back; /* answers with a grant; the function to return it; else NULL */
-    enum release release;
-    bool reads_grant;      /* the caller gets that grant as a tl_lock */
-    const char *outcome;   /* a member of the result: if it is false, the grant had been lost */
+    struct call_grant grant;
     unsigned interrupts;   /* the client's count when the call began */
     int code;              /* it will not be asked, but end with this; 0 = none */
     const char *why;       /* constant; NULL: the code's text */
@@ -92,7 +92,9 @@ void call_put_guard(struct client_call *call, struct buf *b, const tl_guard *gua
 void guard_list_add_siblings(struct guard_pairs *list, tl_client *c, const tl_guard *guard);
 void guard_list_end(struct guard_pairs *list, struct client_call *call); /* frees the list */
 
-/* --- grants.c --- */
+/* --- call.c --- */
+
+void call_fini(struct client_call *call);
 
 /* A request's params, decoded. What it lacks is empty or NULL. */
 struct call_params {
@@ -102,62 +104,18 @@ struct call_params {
 
 void call_params_read(struct call_params *p, enum method method, struct bytes params);
 void call_params_fini(struct call_params *p);
-/* The member of the result that says whether this built-in release had anything to release. NULL:
- * it is no built-in release. */
-const char *release_outcome_of(const char *function);
-/* Under the lock: a release is about to be sent. False: the grant was not held. */
-bool grant_note_release(tl_client *c, struct bytes params);
-/* Under the lock: if this call gives up a grant of an expired session, that stops no more writes. */
-void grant_note_given_up(tl_client *c, struct bytes params);
-/* Under the lock: a call that concerns a grant has succeeded. */
-void grant_note_result(tl_client *c, struct bytes params, const msgpack_object *result,
-                       uint64_t sent_ms);
-/* Whether two joins are for the same member. */
-bool joins_are_same(struct bytes params, struct bytes other_params);
-
-/* The function that returns what the built-in `function` grants; NULL: it grants nothing. */
-const char *grant_release_of(const char *function);
-enum release function_release(const char *function);
-/* Reads the grant from the params of a RELEASE_CREATES call. False: they name no grant's node. */
-bool grant_of_params(struct bytes params, struct buf *path, uint64_t *token);
-/* Under the lock: asks the core for a guarded delete of the grant's node. Returns the handle. */
-uint64_t grant_delete(tl_client *c, struct bytes path, uint64_t token, client_done_fn done, void *ctx);
-/* As call_recipe(), for an acquisition. `flags` are TL_TRY and TL_REENTRANT. */
-void call_acquire(struct client_call *call, tl_client *c, const char *function, const char *path,
-                  uint32_t more, unsigned flags);
-/* The second half of call_acquire(), for a call that has room for the members of `flags`. */
-void call_expect_grant(struct client_call *call, unsigned flags);
-/* The second half of call_give_back(): packs `token`, and marks the grant. */
-void call_end_grant(struct client_call *call, const tl_guard *grant);
-void grant_mark_releasing(tl_client *c, const tl_guard *grant);
-/* A release: {path, token}. The grant stops counting as held. */
-void call_give_back(struct client_call *call, tl_client *c, const char *function,
-                    const tl_guard *grant);
-int grant_release(tl_client *c, const char *function, const tl_lock *grant);
-uint64_t grant_release_async(tl_client *c, const char *function, const tl_lock *grant,
-                             tl_done_fn done, void *ctx);
-/* Under the lock: returns the grant in `result`, which its caller no longer wants. */
-void grant_return_late(tl_client *c, const char *function, const msgpack_object *result);
-/* Under the lock: removes the member that a join with these params has created. */
-void join_undo(tl_client *c, struct bytes params, uint64_t token);
-/* Under the lock: a re-entrant acquisition has succeeded. */
-void grant_count_hold(tl_client *c, const tl_result *r);
+const msgpack_object *call_argument(const struct call_params *p, const char *name);
 
 /* --- value.c --- */
 
 bool value_is_sound(struct bytes value); /* it is exactly one MessagePack value, and not too deep */
-
-/* --- multi_lock.c --- */
-
-/* `lock.remaining` is called if an acquisition took more than one in so many of the hold time. */
-enum { HOLD_REFRESH_SHARE = 20 };
 
 /* --- leader.c --- */
 
 void call_campaign(struct client_call *call, tl_client *c, const char *path, const char *value,
                    unsigned flags);
 
-/* --- call.c --- */
+/* --- asking.h and its files --- */
 
 uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx);
 /* Those that wait end with ERR_CANCELLED. */
@@ -208,7 +166,8 @@ void answer_read_whole(struct answer *a, const msgpack_object *object);
 void answer_fail(struct answer *a, int code, const char *message);
 /* Adds to the message of a failure what it lacks of the request's operation and path. */
 void answer_describe(struct answer *a, const tl_client *c, enum method method, struct bytes params);
-void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_object *object);
+/* Fills in the lock. False: `grant` has no usable path or token. */
+bool answer_read_grant(struct answer *a, const tl_client *c, const msgpack_object *grant);
 void answer_fini(struct answer *a);
 void out_copy(const struct call_out *out, const tl_result *r);
 

@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/os_time.h"
 #include "core/client/fork.h"
+#include "core/client/grants.h"
 #include "core/client/endpoints.h"
 
 enum { TIMEOUT_MS_DEFAULT = 10000 };
@@ -138,7 +139,7 @@ void client_memory_free(tl_client *c)
 {
     holds_clear(c);
     table_fini(&c->holds);
-    buf_fini(&c->extra_holds);
+    table_fini(&c->backlog.groups);
     buf_fini(&c->expired_tokens);
     buf_fini(&c->retried);
     free(c->prefix);
@@ -301,6 +302,8 @@ static tl_client *client_new(const tl_options *o)
     c->references = 1;
     list_init(&c->loops);
     list_init(&c->joins);
+    list_init(&c->backlog.blocked);
+    list_init(&c->backlog.vacated);
     c->told = c->has_session ? TL_SESSION_OPENING : TL_SESSION_NONE;
     list_init(&c->waiting);
     list_init(&c->sibling);
@@ -325,6 +328,7 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
     c->connection.access = c->access;
     if (!o->ignore_distance) connection_prefer_nearest(&c->connection);
     c->core = c->connection.core;
+    client_core_on_late_result(c->core, grant_arrived_late, c);
     if (c->on_log != NULL) client_core_on_retry(c->core, log_note_retry, c);
 }
 

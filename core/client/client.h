@@ -8,12 +8,13 @@
  *     fork.c      what is left of it in a child of the process
  *     session.c   the session's state, told as it changes
  *     failure.c   codes and the last message of each thread
- *     call.c      building a request; asking it, with a callback or waiting
+ *     call.c      building a request
+ *     asking.h    a call in progress: starting, stopping and awaiting it
  *     scope.c     the calling thread's deadline and cancellation
  *     holds.c     what the session holds: leases, the locks of a guard
  *     loops.c log.c   the state and backoff of loops, tl_health(); the log
  *     registration.c registry_follower.c second_connection.c   as their names say
- *     grants.c    what every acquisition and release has in common
+ *     grants.h    the one path of all acquisitions and releases
  *     locks.c leader.c queue.c counter.c registry.c   typed calls of the built-in recipes
  *     answer.c    a completion's result, as the program gets it
  *     nodes.c many.c recipes.c   the calls, each blocking and not
@@ -40,6 +41,13 @@
 
 enum { MESSAGE_BYTES = 2 * PATH_BYTES_MAX + 640 }; /* a server's message, an operation and a path */
 
+struct backlog {
+    struct table groups; /* of identical acquisitions */
+    struct list blocked; /* the groups that hold some back, */
+    struct list vacated; /* unless their last one on the server has just ended */
+    size_t admitted;
+};
+
 struct tl_client {
     struct list sibling; /* all of this process: fork.h */
     bool held;           /* its lock, by whoever forks */
@@ -55,7 +63,6 @@ struct tl_client {
     bool reopen_wanted;   /* once, as soon as the expiry has been reported */
     bool session_ended;   /* by the application: no other session is opened */
     uint64_t zxid_expired; /* a grant with a token up to this belongs to an expired session */
-    struct buf extra_holds; /* the token of each re-entrant hold beyond a grant's first */
     tl_reads reads;
     uint32_t max_lag_ms;
     _Atomic uint64_t zxid_newest; /* of all answers; written under the lock */
@@ -102,6 +109,7 @@ struct tl_client {
     atomic_uint references; /* the application's, and one for each call in progress */
     struct list loops;      /* struct client_loop */
     struct list joins;      /* registry joins without a response: struct asking */
+    struct backlog backlog;
     struct table holds;     /* struct hold, by token */
     atomic_uint multi_locks; /* how many of them have several locks */
     bool end_wanted;        /* a callback closed or abandoned it: at the end of the turn */
@@ -180,24 +188,32 @@ void log_note_retry(void *client, enum method method, struct bytes params, int c
                     uint64_t delay_ms);
 void log_grant_lost(tl_client *c, const char *path, uint64_t token, int code);
 
-/* --- holds.c: the grants of the built-in recipes, by token. All under the lock --- */
+/* --- holds.c: the session's grants, by token. All under the lock --- */
 
 struct hold {
     struct table_link by_token;
     uint64_t token;
-    unsigned count;    /* of releases that are still due: one for each lock and re-entry */
+    unsigned count;    /* of releases that are still due: one for each re-entry */
+    const struct grant_function *release;
+    char *release_name;
+    struct buf release_args;
+    bool is_one_unit; /* the application has one tl_lock for all of its nodes */
     bool lost;
     bool of_object; /* an election or a registration deals with its loss */
     bool repeats_prefix; /* a path still begins with the prefix after that was stripped */
     bool loss_returned; /* by tl_lock_held() or tl_lock_wait(), so the release need not fail */
-    uint64_t lease_ms, deadline_ms; /* of a claim; 0 and NEVER_MS: it has no lease */
+    uint64_t deadline_ms; /* NEVER_MS: it has no time limit */
+    uint64_t lease_ms;    /* by which a claim's deadline can be extended; else 0 */
     struct buf paths;  /* of several locks, each as buf_put_bytes(); else empty */
 };
 
 struct hold *hold_find(const tl_client *c, uint64_t token); /* NULL: none */
-struct hold *hold_add(tl_client *c, const msgpack_object *grant);
-/* One lock or re-entry less. False: the grant was not held. */
-bool hold_release(tl_client *c, uint64_t token, struct bytes path);
+/* A `grant` is a map with `path` and `token`, and perhaps `paths`. */
+msgpack_object_array grant_paths(const msgpack_object *grant);
+struct hold *hold_add(tl_client *c, const msgpack_object *grant,
+                      const struct grant_function *release, struct bytes release_name);
+/* One re-entry less, or else these nodes. False: they were not held. */
+bool hold_release(tl_client *c, const msgpack_object *grant);
 void hold_forget(tl_client *c, uint64_t token);
 size_t holds_count(const tl_client *c); /* without the lost ones */
 void holds_clear(tl_client *c);
@@ -238,7 +254,11 @@ void turn_run(tl_client *c, int wait_ms);
 /* Something new is to be sent or done: there shall be a turn. */
 void turn_wake(tl_client *c);
 
-/* --- call.c --- */
+/* --- backlog.c --- */
+void backlog_advance(tl_client *c);
+void backlog_stop(tl_client *c, int code); /* those that are held back end with this code */
+
+/* --- asking.c, asking_stop.c --- */
 void call_refused_end(tl_client *c); /* tells the callers of what could not be asked */
 void calls_end_unsent(tl_client *c); /* the same when the client is freed; pauses end too */
 /* Stops the requests whose deadline has passed; their callers hear of it in call_refused_end(). */

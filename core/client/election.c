@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/client/call.h"
+#include "core/client/built_in_grants.h"
 
 enum election_state { ELECTION_IDLE, ELECTION_STANDING, ELECTION_LEADING,
                       ELECTION_RESIGNING };
@@ -108,10 +108,9 @@ static void on_resigned(void *ctx, const tl_result *r)
 
 static void ask_resign(tl_election *e, tl_done_fn done)
 {
-    const tl_guard term = { e->term.path, e->term.token };
     struct client_call call;
 
-    call_give_back(&call, e->object.client, "election.resign", &term);
+    call_give_back(&call, e->object.client, &ELECTION_RESIGN, &e->term, 0);
     call.limit_ms = CALL_LIMIT_NONE;
     call.persists = true;
     e->asked = call_ask(&call, done, e);

@@ -1,10 +1,10 @@
 /* holds.c -- remembers what the session has been granted and has not released. A tl_lock is a
- * plain value, so this is where a claim's lease and the other locks of a guard are found. */
+ * plain value, so this is where its deadline, its other nodes and its release function are found. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
-#include "core/client/client.h"
+#include "core/client/grants.h"
 
 struct hold *hold_find(const tl_client *c, uint64_t token)
 {
@@ -23,32 +23,37 @@ static bool repeats_prefix(const tl_client *c, const msgpack_object *path)
     return c->prefix[0] != '\0' && prefix_covers(c, prefix_strip(c, rpc_bytes(path)));
 }
 
-static void take_paths(tl_client *c, struct hold *h, const msgpack_object *paths)
+msgpack_object_array grant_paths(const msgpack_object *grant)
 {
-    if (paths == NULL || paths->type != MSGPACK_OBJECT_ARRAY || paths->via.array.size < 2)
-        return;
-    h->count = paths->via.array.size;
-    for (uint32_t i = 0; i < h->count; i++) {
-        buf_put_bytes(&h->paths, rpc_bytes(&paths->via.array.ptr[i]));
-        h->repeats_prefix |= repeats_prefix(c, &paths->via.array.ptr[i]);
-    }
-    c->multi_locks++;
+    const msgpack_object *paths = rpc_member(grant, "paths");
+
+    return paths != NULL && paths->type == MSGPACK_OBJECT_ARRAY
+               ? paths->via.array
+               : (msgpack_object_array){ 0 };
 }
 
-struct hold *hold_add(tl_client *c, const msgpack_object *grant)
+static void take_paths(tl_client *c, struct hold *h, msgpack_object_array paths)
+{
+    for (uint32_t i = 0; i < paths.size; i++) {
+        buf_put_bytes(&h->paths, rpc_bytes(&paths.ptr[i]));
+        h->repeats_prefix |= repeats_prefix(c, &paths.ptr[i]);
+    }
+    if (paths.size > 0) c->multi_locks++;
+}
+
+struct hold *hold_add(tl_client *c, const msgpack_object *grant,
+                      const struct grant_function *release, struct bytes release_name)
 {
     const uint64_t token = rpc_uint(rpc_member(grant, "token"), 0);
-    struct hold *h = hold_find(c, token);
+    struct hold *h = mem_zalloc(sizeof *h + release_name.len + 1);
 
-    if (h != NULL) {
-        h->count +=
-            rpc_member(grant, "version") == NULL; /* a repeated join is one membership */
-        return h;
-    }
-    h = mem_alloc(sizeof *h);
-    *h = (struct hold){ .token = token, .count = 1, .deadline_ms = NEVER_MS };
+    *h = (struct hold){
+        .token = token, .count = 1, .deadline_ms = NEVER_MS, .release = release
+    };
+    h->release_name = memcpy(h + 1, release_name.ptr, release_name.len);
+    grant_pack(&h->release_args, grant, 0);
     h->repeats_prefix = repeats_prefix(c, rpc_member(grant, "path"));
-    take_paths(c, h, rpc_member(grant, "paths"));
+    take_paths(c, h, grant_paths(grant));
     table_add(&c->holds, &h->by_token, hash_u64(token, 0));
     return h;
 }
@@ -58,6 +63,7 @@ static void hold_free(tl_client *c, struct hold *h)
     if (h->paths.ptr != NULL) c->multi_locks--;
     table_remove(&c->holds, &h->by_token);
     buf_fini(&h->paths);
+    buf_fini(&h->release_args);
     free(h);
 }
 
@@ -75,12 +81,27 @@ static bool drop_path(struct buf *paths, struct bytes path)
     return false;
 }
 
-bool hold_release(tl_client *c, uint64_t token, struct bytes path)
+static bool drop_paths(struct hold *h, const msgpack_object *grant)
 {
-    struct hold *h = hold_find(c, token);
+    const msgpack_object_array paths = grant_paths(grant);
+    bool dropped = drop_path(&h->paths, rpc_bytes(rpc_member(grant, "path")));
 
-    if (h == NULL || (h->paths.len > 0 && !drop_path(&h->paths, path))) return false;
-    if (--h->count == 0) hold_free(c, h);
+    for (uint32_t i = 0; i < paths.size; i++)
+        dropped |= drop_path(&h->paths, rpc_bytes(&paths.ptr[i]));
+    return dropped;
+}
+
+bool hold_release(tl_client *c, const msgpack_object *grant)
+{
+    struct hold *h = hold_find(c, rpc_uint(rpc_member(grant, "token"), 0));
+
+    if (h == NULL) return false;
+    if (h->count > 1) {
+        h->count--;
+        return true;
+    }
+    if (h->paths.len > 0 && !drop_paths(h, grant)) return false;
+    if (h->paths.len == 0) hold_free(c, h);
     return true;
 }
 

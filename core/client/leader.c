@@ -1,11 +1,11 @@
 /* leader.c -- leadership terms as plain calls, and the blocking leader loop. The candidate that
  * reports to a callback is in election.c. */
-#include "core/client/call.h"
+#include "core/client/built_in_grants.h"
 
 void call_campaign(struct client_call *call, tl_client *c, const char *path,
                    const char *value, unsigned flags)
 {
-    call_acquire(call, c, "election.campaign", path, value != NULL, flags);
+    call_acquire(call, c, &ELECTION_CAMPAIGN, path, value != NULL, flags);
     if (value != NULL) pack_cstr(call_member(call, "value"), value);
 }
 
@@ -31,12 +31,12 @@ uint64_t tl_lead_async(tl_client *c, const char *path, const char *value, uint32
 
 int tl_resign(tl_client *c, const tl_lock *term)
 {
-    return grant_release(c, "election.resign", term);
+    return grant_release(c, &ELECTION_RESIGN, term);
 }
 
 uint64_t tl_resign_async(tl_client *c, const tl_lock *term, tl_done_fn done, void *ctx)
 {
-    return grant_release_async(c, "election.resign", term, done, ctx);
+    return grant_release_async(c, &ELECTION_RESIGN, term, done, ctx);
 }
 
 /* --- the loop --- */

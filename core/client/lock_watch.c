@@ -146,6 +146,52 @@ static bool are_locks(const tl_lock *locks, size_t count)
     return locks != NULL && count > 0;
 }
 
+/* The nodes are full paths, each as buf_put_bytes(). Returns their number. */
+static size_t list_nodes(tl_client *c, const tl_lock *locks, size_t count,
+                         struct buf *nodes)
+{
+    const struct hold *h = hold_find(c, locks->token);
+    struct buf path = { 0 };
+    size_t listed = 0;
+
+    if (h != NULL && h->is_one_unit) buf_put_bytes_raw(nodes, buf_bytes(&h->paths));
+    for (struct reader r = reader_of(buf_bytes(nodes)); reader_left(&r) > 0; listed++)
+        (void) read_bytes(&r, SIZE_MAX);
+    if (listed > 0) return listed;
+    for (size_t i = 0; i < count; i++) {
+        buf_clear(&path);
+        prefix_put(c, &path, locks[i].path);
+        buf_put_bytes(nodes, buf_bytes(&path));
+    }
+    buf_fini(&path);
+    return count;
+}
+
+/* A fixed deadline is copied, because it still applies while a release is on its way. */
+static tl_lock_watcher *watcher_new(tl_client *c, const tl_lock *locks, size_t count,
+                                    uint64_t deadline_ms)
+{
+    const struct hold *h = hold_find(c, locks->token);
+    struct buf nodes = { 0 };
+    const size_t nodes_count = list_nodes(c, locks, count, &nodes);
+    tl_lock_watcher *w = mem_zalloc(sizeof *w + nodes_count * sizeof w->grants[0]);
+
+    w->token = locks->token;
+    w->deadline_ms = deadline_ms == 0 ? NEVER_MS : deadline_ms;
+    w->path = text_dup(locks->path);
+    object_add(&w->object, c, &watcher_kind);
+    if (h != NULL && h->lease_ms == 0) w->deadline_ms = deadline_of(w);
+    if (deadline_of(w) < c->holds_due_ms) c->holds_due_ms = deadline_of(w);
+    for (struct reader r = reader_of(buf_bytes(&nodes)); w->count < nodes_count;
+         w->count++) {
+        w->grants[w->count] = client_core_grant_watch(
+            c->core, client_now_ms(), read_bytes(&r, SIZE_MAX), w->token, on_end, w);
+    }
+    buf_fini(&nodes);
+    turn_wake(c);
+    return w;
+}
+
 int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count,
                       uint64_t deadline_ms, tl_lock_end_fn fn, void *ctx,
                       tl_lock_watcher **watcher)
@@ -159,18 +205,10 @@ int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count,
                                                        : ERR_SESSION_EXPIRED;
 
     if (code == 0) {
-        tl_lock_watcher *w = mem_zalloc(sizeof *w + count * sizeof w->grants[0]);
+        tl_lock_watcher *w = watcher_new(c, locks, count, deadline_ms);
 
-        w->token = locks->token;
-        w->deadline_ms = deadline_ms == 0 ? NEVER_MS : deadline_ms;
-        w->path = text_dup(locks->path);
         w->fn = fn;
         w->ctx = ctx;
-        object_add(&w->object, c, &watcher_kind);
-        if (deadline_of(w) < c->holds_due_ms) c->holds_due_ms = deadline_of(w);
-        for (; w->count < count; w->count++) {
-            w->grants[w->count] = grant_watch(c, &locks[w->count], on_end, w);
-        }
         *watcher = w;
     }
     client_unlock(c);

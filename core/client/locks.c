@@ -1,8 +1,9 @@
 /* locks.c -- read-write locks and semaphores: the recipes "rwlock" and "semaphore". */
-#include "core/client/call.h"
+#include "core/client/built_in_grants.h"
 
-static void build_rwlock(struct client_call *call, tl_client *c, const char *function,
-                         const char *path, uint32_t wait_ms, unsigned flags)
+static void build_rwlock(struct client_call *call, tl_client *c,
+                         const struct grant_function *function, const char *path,
+                         uint32_t wait_ms, unsigned flags)
 {
     call_acquire(call, c, function, path, 0, flags);
     call_wait_limit(call, wait_ms);
@@ -13,7 +14,7 @@ int tl_rwlock_read(tl_client *c, const char *path, uint32_t wait_ms, unsigned fl
 {
     struct client_call call;
 
-    build_rwlock(&call, c, "rwlock.read", path, wait_ms, flags);
+    build_rwlock(&call, c, &RWLOCK_READ, path, wait_ms, flags);
     return call_wait(&call, &(struct call_out){ .lock = lock });
 }
 
@@ -22,7 +23,7 @@ uint64_t tl_rwlock_read_async(tl_client *c, const char *path, uint32_t wait_ms,
 {
     struct client_call call;
 
-    build_rwlock(&call, c, "rwlock.read", path, wait_ms, flags);
+    build_rwlock(&call, c, &RWLOCK_READ, path, wait_ms, flags);
     return call_ask(&call, done, ctx);
 }
 
@@ -31,7 +32,7 @@ int tl_rwlock_write(tl_client *c, const char *path, uint32_t wait_ms, unsigned f
 {
     struct client_call call;
 
-    build_rwlock(&call, c, "rwlock.write", path, wait_ms, flags);
+    build_rwlock(&call, c, &RWLOCK_WRITE, path, wait_ms, flags);
     return call_wait(&call, &(struct call_out){ .lock = lock });
 }
 
@@ -40,19 +41,19 @@ uint64_t tl_rwlock_write_async(tl_client *c, const char *path, uint32_t wait_ms,
 {
     struct client_call call;
 
-    build_rwlock(&call, c, "rwlock.write", path, wait_ms, flags);
+    build_rwlock(&call, c, &RWLOCK_WRITE, path, wait_ms, flags);
     return call_ask(&call, done, ctx);
 }
 
 int tl_rwlock_release(tl_client *c, const tl_lock *lock)
 {
-    return grant_release(c, "rwlock.release", lock);
+    return grant_release(c, &RWLOCK_RELEASE, lock);
 }
 
 uint64_t tl_rwlock_release_async(tl_client *c, const tl_lock *lock, tl_done_fn done,
                                  void *ctx)
 {
-    return grant_release_async(c, "rwlock.release", lock, done, ctx);
+    return grant_release_async(c, &RWLOCK_RELEASE, lock, done, ctx);
 }
 
 /* --- semaphores --- */
@@ -60,7 +61,7 @@ uint64_t tl_rwlock_release_async(tl_client *c, const tl_lock *lock, tl_done_fn d
 static void build_semaphore(struct client_call *call, tl_client *c, const char *path,
                             uint32_t limit, uint32_t weight, unsigned flags)
 {
-    call_acquire(call, c, "semaphore.acquire", path, 0u + (limit != 0) + (weight != 0),
+    call_acquire(call, c, &SEMAPHORE_ACQUIRE, path, 0u + (limit != 0) + (weight != 0),
                  flags);
     if (limit != 0) pack_uint(call_member(call, "limit"), limit);
     if (weight != 0) pack_uint(call_member(call, "weight"), weight);
@@ -89,11 +90,11 @@ uint64_t tl_semaphore_acquire_async(tl_client *c, const char *path, uint32_t lim
 
 int tl_semaphore_release(tl_client *c, const tl_lock *permit)
 {
-    return grant_release(c, "semaphore.release", permit);
+    return grant_release(c, &SEMAPHORE_RELEASE, permit);
 }
 
 uint64_t tl_semaphore_release_async(tl_client *c, const tl_lock *permit, tl_done_fn done,
                                     void *ctx)
 {
-    return grant_release_async(c, "semaphore.release", permit, done, ctx);
+    return grant_release_async(c, &SEMAPHORE_RELEASE, permit, done, ctx);
 }

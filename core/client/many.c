@@ -244,7 +244,7 @@ int tl_delete_tree(tl_client *c, const char *path, const tl_guard *guard, uint64
     bool more = false;
     int code = delete_tree_step(c, path, false, guard, &count, &more);
 
-    if (code == ERR_TOO_LARGE) {
+    if (code == ERR_TOO_LARGE || code == ERR_OVER_BUDGET) { /* the budget of its triggers */
         do {
             more = false;
             code = delete_tree_step(c, path, true, guard, &count, &more);

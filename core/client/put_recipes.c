@@ -52,7 +52,7 @@ static bool has_suffix(const char *text, const char *suffix)
 {
     const size_t len = strlen(text);
 
-    return len > strlen(suffix) && strcmp(text + len - strlen(suffix), suffix) == 0;
+    return len > strlen(suffix) && strcasecmp(text + len - strlen(suffix), suffix) == 0;
 }
 
 static int is_recipe_file(const struct dirent *entry)
@@ -85,6 +85,11 @@ static int add_file(struct put_directory *d, const char *directory, const char *
         return put_fail(ERR_BAD_PATH, "%s: the recipe name is too long: rename the file",
                         file);
     snprintf(f->name, sizeof f->name, "%.*s", (int) len, file);
+    for (size_t i = 0; i < d->count; i++) {
+        if (strcmp(d->files[i].name, f->name) == 0)
+            return put_fail(ERR_BAD_PARAMS, "%s has two files for the recipe %s", directory,
+                            f->name);
+    }
     buf_printf(&path, "%s/%s", directory, file);
     buf_put_u8(&path, 0);
     const int code = read_source((const char *) path.ptr, &f->source);
@@ -251,11 +256,26 @@ static int store_changes(struct put_directory *d)
     return call_wait(&call, &(struct call_out){ 0 });
 }
 
+/* The servers have found that the files are those of an older release. */
+static bool is_replaced(int code)
+{
+    return code == ERR_REFUSED && strcmp(tl_recipe_code(), "replaced") == 0;
+}
+
+static void log_kept(tl_client *c)
+{
+    client_lock(c);
+    log_event(c, (tl_log_event){ .level = TL_LOG_WARNING,
+                                 .event = "recipes_kept",
+                                 .cause = tl_message() });
+    client_unlock(c);
+}
+
 /* Another instance of the program may be storing the same files. */
 static bool may_be_a_race(int code)
 {
     return code == ERR_BAD_VERSION || code == ERR_NODE_EXISTS || code == ERR_NO_NODE ||
-           code == ERR_REFUSED;
+           (code == ERR_REFUSED && !is_replaced(code));
 }
 
 static int check_migration(tl_client *c, const struct put_file *f)
@@ -280,6 +300,10 @@ static int deploy(struct put_directory *d, size_t *stored)
 
     for (int attempt = 1; attempt < PUT_ATTEMPTS && may_be_a_race(code); attempt++) {
         code = store_changes(d);
+    }
+    if (is_replaced(code)) {
+        log_kept(d->client);
+        return 0;
     }
     const size_t changed = d->differing;
 

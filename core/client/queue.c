@@ -1,5 +1,5 @@
 /* queue.c -- work queues: the recipe "queue". */
-#include "core/client/call.h"
+#include "core/client/built_in_grants.h"
 
 static void build_add(struct client_call *call, tl_client *c, const char *path,
                       struct bytes item, int priority, const tl_guard *guard)
@@ -40,7 +40,7 @@ int tl_queue_claim(tl_client *c, const char *path, uint32_t wait_ms, unsigned fl
 {
     struct client_call call;
 
-    call_acquire(&call, c, "queue.claim", path, 0, flags);
+    call_acquire(&call, c, &QUEUE_CLAIM, path, 0, flags);
     call_wait_limit(&call, wait_ms);
     const int code =
         call_wait(&call, &(struct call_out){ .lock = claim, .data = data, .len = len });
@@ -54,38 +54,36 @@ uint64_t tl_queue_claim_async(tl_client *c, const char *path, uint32_t wait_ms,
 {
     struct client_call call;
 
-    call_acquire(&call, c, "queue.claim", path, 0, flags);
+    call_acquire(&call, c, &QUEUE_CLAIM, path, 0, flags);
     call_wait_limit(&call, wait_ms);
     return call_ask(&call, done, ctx);
 }
 
 int tl_queue_done(tl_client *c, const tl_lock *claim)
 {
-    return grant_release(c, "queue.done", claim);
+    return grant_release(c, &QUEUE_DONE, claim);
 }
 
 uint64_t tl_queue_done_async(tl_client *c, const tl_lock *claim, tl_done_fn done, void *ctx)
 {
-    return grant_release_async(c, "queue.done", claim, done, ctx);
+    return grant_release_async(c, &QUEUE_DONE, claim, done, ctx);
 }
 
 int tl_queue_give_back(tl_client *c, const tl_lock *claim)
 {
-    return grant_release(c, "queue.give_back", claim);
+    return grant_release(c, &QUEUE_GIVE_BACK, claim);
 }
 
 uint64_t tl_queue_give_back_async(tl_client *c, const tl_lock *claim, tl_done_fn done,
                                   void *ctx)
 {
-    return grant_release_async(c, "queue.give_back", claim, done, ctx);
+    return grant_release_async(c, &QUEUE_GIVE_BACK, claim, done, ctx);
 }
 
 static void build_unused(struct client_call *call, tl_client *c, const tl_lock *claim)
 {
-    call_recipe(call, c, METHOD_CALL, "queue.give_back", claim->path, 2);
+    call_give_back(call, c, &QUEUE_GIVE_BACK, claim, 1);
     pack_bool(call_member(call, "unused"), true);
-    call->outcome = release_outcome_of("queue.give_back");
-    call_end_grant(call, &(tl_guard){ claim->path, claim->token });
 }
 
 int tl_queue_give_back_unused(tl_client *c, const tl_lock *claim)

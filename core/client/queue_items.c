@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
+#include "core/client/built_in_grants.h"
 #include "core/client/listing.h"
 
 /* Waits for a recipe's result and decodes it. The caller destroys `value` and frees `*bytes`. */
@@ -106,9 +107,6 @@ static tl_item *copy_items(const msgpack_object *from, size_t count)
 
 /* --- claims --- */
 
-static const char CLAIM_ENDED[] =
-    "the claim on this queue item has ended, so the item may be delivered again";
-
 int tl_queue_claim_as(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
                       uint32_t lease_ms, tl_lock *claim, tl_item **item)
 {
@@ -116,7 +114,7 @@ int tl_queue_claim_as(tl_client *c, const char *path, uint32_t wait_ms, unsigned
     msgpack_unpacked value;
     void *bytes = NULL;
 
-    call_acquire(&call, c, "queue.claim", path, lease_ms != 0, flags);
+    call_acquire(&call, c, &QUEUE_CLAIM, path, lease_ms != 0, flags);
     if (lease_ms != 0) pack_uint(call_member(&call, "lease"), lease_ms);
     call_wait_limit(&call, wait_ms);
     const int code = wait_for_value(&call, claim, &value, &bytes);
@@ -131,9 +129,10 @@ int tl_queue_extend(tl_client *c, const tl_lock *claim)
 {
     struct client_call call;
 
-    call_recipe(&call, c, METHOD_CALL, "queue.extend", claim->path, 1);
+    call_recipe(&call, c, METHOD_CALL, QUEUE_EXTEND.name, claim->path, 1);
+    call_grant(&call, &QUEUE_EXTEND);
     pack_uint(call_member(&call, "token"), claim->token);
-    return wait_for_flags(&call, "extended", CLAIM_ENDED, NULL, NULL);
+    return wait_for_flags(&call, "extended", QUEUE_DONE.failure, NULL, NULL);
 }
 
 /* Unlike a release, this call can be rejected, so the claim counts as held until it succeeds. */
@@ -143,13 +142,14 @@ int tl_queue_retry(tl_client *c, const tl_lock *claim, uint64_t delay_ms, const 
     CLIENT_RETAINED(c);
     struct client_call call;
 
-    call_recipe(&call, c, METHOD_CALL, "queue.retry", claim->path, 2u + (error != NULL));
+    call_recipe(&call, c, METHOD_CALL, QUEUE_RETRY.name, claim->path, 2u + (error != NULL));
+    call_grant(&call, &QUEUE_RETRY);
     pack_uint(call_member(&call, "token"), claim->token);
     pack_uint(call_member(&call, "delay"), delay_ms);
     put_text(&call, "error", error);
-    const int code = wait_for_flags(&call, "returned", CLAIM_ENDED, "dead", dead);
+    const int code = wait_for_flags(&call, "returned", QUEUE_DONE.failure, "dead", dead);
 
-    if (code == 0) grant_mark_releasing(c, &(tl_guard){ claim->path, claim->token });
+    if (code == 0) grant_mark_releasing(c, claim);
     return code;
 }
 

@@ -1,4 +1,5 @@
 /* Recipes from C: any function, the lock, and what is put into a configuration. */
+#include "core/client/built_in_grants.h"
 #include "core/client/listing.h"
 
 /* --- any function --- */
@@ -30,7 +31,7 @@ static void check_paths(struct client_call *call, struct bytes args)
 {
     msgpack_unpacked map;
 
-    if (call->client->prefix[0] == '\0' || call->give_back == NULL) return;
+    if (call->client->prefix[0] == '\0' || call_role(call) != GRANT_ACQUIRE) return;
     if (args.ptr == NULL || !value_is_sound(args)) return;
     msgpack_unpacked_init(&map);
     (void) msgpack_unpack_next(&map, (const char *) args.ptr, args.len, NULL);
@@ -55,9 +56,14 @@ static void call_args(struct client_call *call, struct bytes args)
     }
 }
 
-static void build_call(struct client_call *call, const tl_guard *guard, struct bytes args,
-                       uint32_t wait_ms, const tl_call_options *options)
+static void build_call(struct client_call *call, tl_client *c, const char *function,
+                       const tl_guard *guard, struct bytes args, uint32_t wait_ms,
+                       const tl_call_options *options)
 {
+    const struct grant_function *built_in = built_in_grant_function(function);
+
+    call_function(call, c, METHOD_CALL, function);
+    call_grant(call, built_in != NULL ? built_in : release_of_held(c, function, args));
     call_options(call, options, USES_CALL);
     call_args(call, args);
     call_wait_limit(call, wait_ms);
@@ -73,8 +79,7 @@ int tl_call_as(tl_client *c, const char *function, const void *args, size_t args
 {
     struct client_call call;
 
-    call_function(&call, c, METHOD_CALL, function);
-    build_call(&call, guard, bytes_of(args, args_len), wait_ms, options);
+    build_call(&call, c, function, guard, bytes_of(args, args_len), wait_ms, options);
     return call_wait(&call, &(struct call_out){ .value = value, .value_len = value_len });
 }
 
@@ -90,8 +95,7 @@ uint64_t tl_call_as_async(tl_client *c, const char *function, const void *args,
 {
     struct client_call call;
 
-    call_function(&call, c, METHOD_CALL, function);
-    build_call(&call, guard, bytes_of(args, args_len), wait_ms, options);
+    build_call(&call, c, function, guard, bytes_of(args, args_len), wait_ms, options);
     return call_ask(&call, done, ctx);
 }
 
@@ -135,6 +139,93 @@ uint64_t tl_query_async(tl_client *c, const char *function, const void *args,
     return tl_query_as_async(c, function, args, args_len, NULL, done, ctx);
 }
 
+/* --- any grant --- */
+
+/* Packs the members of `args` for a map that has `more` further ones. A `try` of the caller's own
+ * gives way to the flag. */
+static void pack_members(struct client_call *call, struct bytes args, uint32_t more)
+{
+    struct buf members = { 0 };
+    msgpack_unpacked map;
+    uint32_t count = 0;
+
+    msgpack_unpacked_init(&map);
+    if (args.ptr != NULL &&
+        (!value_is_sound(args) || msgpack_unpack_next(&map, (const char *) args.ptr, args.len, NULL) < 0 ||
+         (map.data.type != MSGPACK_OBJECT_MAP && map.data.type != MSGPACK_OBJECT_NIL))) {
+        call_fail(call, ERR_BAD_PARAMS, "the arguments of a try must be a map");
+    }
+    for (uint32_t i = 0; map.data.type == MSGPACK_OBJECT_MAP && i < map.data.via.map.size; i++) {
+        const msgpack_object_kv *member = &map.data.via.map.ptr[i];
+
+        if (bytes_equal(rpc_bytes(&member->key), BYTES_LIT("try"))) continue;
+        pack_object(&members, &member->key);
+        pack_object(&members, &member->val);
+        count++;
+    }
+    pack_map(call_arg(call), count + more);
+    buf_put_bytes_raw(&call->params, buf_bytes(&members));
+    buf_fini(&members);
+    msgpack_unpacked_destroy(&map);
+}
+
+static const struct grant_function *function_of(const char *name, const struct grant_function *declared)
+{
+    const struct grant_function *built_in = built_in_grant_function(name);
+
+    return built_in != NULL && built_in->role == declared->role ? built_in : declared;
+}
+
+static const tl_acquire_options *acquire_options(struct client_call *call,
+                                                 const tl_acquire_options *options)
+{
+    static const tl_acquire_options none = { .size = sizeof none };
+
+    if (options == NULL) return &none;
+    if (options->size != sizeof none) {
+        call_fail(call, ERR_BAD_OPTION, "options.size must be sizeof(tl_acquire_options)");
+        return &none;
+    }
+    if ((options->flags & TL_REENTRANT) == 0) return options;
+    call_fail(call, ERR_BAD_OPTION, "tl_acquire() has no flag TL_REENTRANT: pass the recipe's own argument");
+    return &none;
+}
+
+static void build_acquire(struct client_call *call, tl_client *c, const char *function,
+                          struct bytes args, const tl_acquire_options *options)
+{
+    call_function(call, c, METHOD_CALL, function);
+    const tl_acquire_options *o = acquire_options(call, options);
+
+    if ((o->flags & TL_TRY) != 0) pack_members(call, args, call_flags_count(o->flags));
+    else call_args(call, args);
+    call_expect_grant(call, function_of(function, &DECLARED_ACQUIRE), o->flags);
+    check_paths(call, args);
+    call->grant.is_one_unit = true;
+    call->grant.release_name = o->release;
+    if (o->release != NULL) call->grant.release = function_of(o->release, &DECLARED_RELEASE);
+    call_options(call, &(tl_call_options){ .size = sizeof(tl_call_options), .timeout_ms = o->timeout_ms }, 0);
+    call_wait_limit(call, o->wait_ms);
+}
+
+int tl_acquire(tl_client *c, const char *function, const void *args, size_t args_len,
+               const tl_acquire_options *options, tl_lock *grant, void **value, size_t *value_len)
+{
+    struct client_call call;
+
+    build_acquire(&call, c, function, bytes_of(args, args_len), options);
+    return call_wait(&call, &(struct call_out){ .lock = grant, .value = value, .value_len = value_len });
+}
+
+uint64_t tl_acquire_async(tl_client *c, const char *function, const void *args, size_t args_len,
+                          const tl_acquire_options *options, tl_done_fn done, void *ctx)
+{
+    struct client_call call;
+
+    build_acquire(&call, c, function, bytes_of(args, args_len), options);
+    return call_ask(&call, done, ctx);
+}
+
 /* --- the lock --- */
 
 static void build_lock(struct client_call *call, tl_client *c, const char *path, bool try_only,
@@ -145,7 +236,7 @@ static void build_lock(struct client_call *call, tl_client *c, const char *path,
     const unsigned flags =
         (try_only ? TL_TRY : 0u) | (is_sound && options->reentrant ? TL_REENTRANT : 0u);
 
-    call_acquire(call, c, "lock.acquire", path, delay_ms != 0, flags);
+    call_acquire(call, c, &LOCK_ACQUIRE, path, delay_ms != 0, flags);
     call_options(call, options, USES_LOCK);
     if (delay_ms == 0) return;
     pack_uint(call_member(call, "delay"), delay_ms == TL_NO_DELAY ? 0 : delay_ms);
@@ -212,13 +303,13 @@ uint64_t tl_lock_try_async(tl_client *c, const char *path, tl_done_fn done, void
 
 int tl_lock_release(tl_client *c, const tl_lock *lock)
 {
-    return grant_release(c, "lock.release", lock);
+    return grant_release(c, &LOCK_RELEASE, lock);
 }
 
 uint64_t tl_lock_release_async(tl_client *c, const tl_lock *lock, tl_done_fn done,
                                void *ctx)
 {
-    return grant_release_async(c, "lock.release", lock, done, ctx);
+    return grant_release_async(c, &LOCK_RELEASE, lock, done, ctx);
 }
 
 /* --- a configuration value --- */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/client/call.h"
+#include "core/client/built_in_grants.h"
 
 enum { DATA_BYTES_MAX = 4096 }; /* as in the recipe */
 
@@ -138,8 +138,9 @@ static void leave(tl_registration *r)
     struct client_call call;
 
     if (r->membership.token == 0) return;
-    call_recipe(&call, r->object.client, METHOD_CALL, "registry.leave", r->membership.path,
-                1);
+    call_recipe(&call, r->object.client, METHOD_CALL, REGISTRY_LEAVE.name,
+                r->membership.path, 1);
+    call_grant(&call, &REGISTRY_LEAVE);
     pack_uint(call_member(&call, "token"), r->membership.token);
     call.persists = true;
     (void) call_ask(&call, NULL, NULL);
@@ -156,7 +157,7 @@ static void join(tl_registration *r)
 
     (void) session_reopen(r->object.client); /* the join reports a failure */
     leave(r); /* the servers may still have the expired session */
-    call_acquire(&call, r->object.client, "registry.join", r->path,
+    call_acquire(&call, r->object.client, &REGISTRY_JOIN, r->path,
                  members_count(r) + r->take_over + (r->health_timeout_ms != 0), 0);
     if (r->take_over) pack_bool(call_member(&call, "take_over"), true);
     if (r->health_timeout_ms != 0) {

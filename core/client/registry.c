@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
+#include "core/client/built_in_grants.h"
 #include "core/client/listing.h"
 
 static uint32_t count_given(const char *a, const char *b)
@@ -17,7 +18,7 @@ static void put_text(struct client_call *call, const char *name, const char *tex
 static void build_join(struct client_call *call, tl_client *c, const char *path,
                        const char *id, const char *data, uint32_t health_timeout_ms)
 {
-    call_acquire(call, c, "registry.join", path,
+    call_acquire(call, c, &REGISTRY_JOIN, path,
                  count_given(id, data) + (health_timeout_ms != 0), 0);
     if (health_timeout_ms != 0)
         pack_uint(call_member(call, "health_timeout"), health_timeout_ms);
@@ -98,13 +99,13 @@ int tl_registry_heartbeat(tl_client *c, const tl_lock *membership)
 
 int tl_registry_leave(tl_client *c, const tl_lock *membership)
 {
-    return grant_release(c, "registry.leave", membership);
+    return grant_release(c, &REGISTRY_LEAVE, membership);
 }
 
 uint64_t tl_registry_leave_async(tl_client *c, const tl_lock *membership, tl_done_fn done,
                                  void *ctx)
 {
-    return grant_release_async(c, "registry.leave", membership, done, ctx);
+    return grant_release_async(c, &REGISTRY_LEAVE, membership, done, ctx);
 }
 
 /* --- listing --- */

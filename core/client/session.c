@@ -38,7 +38,8 @@ static void reopen(tl_client *c)
 static void end_grants(tl_client *c)
 {
     c->zxid_expired = c->zxid_newest;
-    buf_clear(&c->extra_holds);
+    backlog_stop(c, ERR_SESSION_EXPIRED);
+    turn_wake(c);
     if (c->reopens && c->awaits_releases) holds_expire(c);
     holds_clear(c);
     objects_session_over(c);

@@ -532,8 +532,26 @@ int tl_lock_release(tl_client *c, const tl_lock *lock);
  * tl_lock_watch() --- */
 
 /* TL_TRY: TL_REFUSED instead of waiting. TL_REENTRANT, for read-write locks: as in
- * tl_call_options. */
-enum { TL_TRY = 1, TL_REENTRANT = 2 };
+ * tl_call_options. TL_NESTED: the caller holds a grant that others may be waiting for, so this call
+ * does not queue behind the thousands of acquisitions that the client may be holding back. */
+enum { TL_TRY = 1, TL_REENTRANT = 2, TL_NESTED = 4 };
+
+typedef struct tl_acquire_options {
+    size_t size;         /* sizeof(tl_acquire_options) */
+    uint32_t wait_ms;    /* 0: no limit */
+    uint32_t timeout_ms; /* as in tl_call_options */
+    unsigned flags;      /* TL_TRY, TL_NESTED */
+    const char *release; /* "recipe.function"; NULL: the one that the recipe declares */
+} tl_acquire_options;
+
+/* Calls any recipe function that declares a grant. `args` and *value, the whole result, are as in
+ * tl_call(). The grant's guard and watcher cover all of its nodes and its time limit. TL_BAD_PARAMS:
+ * the function declares no grant. `options`, `value` and `value_len` may be NULL. */
+int tl_acquire(tl_client *c, const char *function, const void *args, size_t args_len,
+               const tl_acquire_options *options, tl_lock *grant, void **value, size_t *value_len);
+/* Releases a grant of any kind, as tl_lock_release() does. If the recipe's release function fails,
+ * this returns its error and deletes the grant's nodes. */
+int tl_release(tl_client *c, const tl_lock *grant);
 
 int tl_rwlock_read(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
                    tl_lock *lock);
@@ -689,14 +707,15 @@ int tl_config_get(tl_client *c, const char *path, uint64_t version, char **data,
 /* Runs a recipe's function. args and *value are one MessagePack value each (args NULL:
  * nil). wait_ms: how long a waiting call may wait on the server, 0 = without limit; the
  * caller's own limit is then extended to it. When it fails, *value are the details that the
- * recipe gave, NULL if none. */
+ * recipe gave, NULL if none. A declared grant that arrives after the call has ended is released. */
 int tl_call(tl_client *c, const char *function, const void *args, size_t args_len,
             uint32_t wait_ms, const tl_guard *guard, void **value, size_t *value_len);
 
 /* Stores the recipes of a directory (NAME.lua) in one transaction, and waits for their data
  * migrations. Tests and unchanged recipes are skipped, so a program can call it at every start.
  * *stored (may be NULL) is the number of changed recipes. A failed migration is undone and
- * reported as TL_REFUSED. The client's prefix does not apply. */
+ * reported as TL_REFUSED. The files of an older release replace no newer recipe. The client's
+ * prefix does not apply. */
 int tl_put_recipes(tl_client *c, const char *directory, size_t *stored);
 
 /* The same for a function that only reads: any server runs it, so it costs what a read
@@ -799,6 +818,9 @@ uint64_t tl_query_async(tl_client *c, const char *function, const void *args,
                         size_t args_len, tl_done_fn done, void *ctx);
 
 /* A grant is in result.lock, and a claimed item in result.data. */
+uint64_t tl_acquire_async(tl_client *c, const char *function, const void *args, size_t args_len,
+                          const tl_acquire_options *options, tl_done_fn done, void *ctx);
+uint64_t tl_release_async(tl_client *c, const tl_lock *grant, tl_done_fn done, void *ctx);
 uint64_t tl_rwlock_read_async(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
                               tl_done_fn done, void *ctx);
 uint64_t tl_rwlock_write_async(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,

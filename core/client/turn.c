@@ -142,6 +142,7 @@ static void do_what_is_due(tl_client *c)
 {
     lock_watchers_expire(c);
     call_refused_end(c);
+    backlog_advance(c);
     c->connection.is_awaited = c->limited_due_ms != NEVER_MS;
     connection_tick(&c->connection, client_now_ms());
     log_connection(c);

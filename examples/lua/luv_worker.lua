@@ -15,7 +15,7 @@ local poll = uv.new_poll(c:fd())
 poll:start("r", function() c:process() end) -- resumes the coroutines whose responses have arrived
 
 local function check(value, err)
-  if value == nil then error(tostring(err), 2) end
+  if not value then error(tostring(err), 2) end
   return value
 end
 

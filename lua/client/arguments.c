@@ -43,6 +43,15 @@ struct bytes argument_data(lua_State *L, int arg, const char *name)
     return bytes_of(data, len);
 }
 
+bool is_whole_number(lua_State *L, int index)
+{
+    const lua_Number number = lua_tonumber(L, index);
+
+    if (lua_isinteger(L, index)) return true;
+    return lua_type(L, index) == LUA_TNUMBER && number >= -0x1p53 && number <= 0x1p53 &&
+           number == (lua_Number) (int64_t) number;
+}
+
 static bool is_named(lua_State *L, int index, const char *const *names)
 {
     if (!is_text(L, index)) return false;
@@ -102,7 +111,7 @@ lua_Integer option_integer(lua_State *L, int arg, const char *name, lua_Integer 
 {
     if (!option_push(L, arg, name)) return otherwise;
     round_duration(L, name);
-    if (!lua_isinteger(L, -1)) refuse(L, arg, name, "an integer", -1);
+    if (!is_whole_number(L, -1)) refuse(L, arg, name, "an integer", -1);
     const lua_Integer number = lua_tointeger(L, -1);
     if (number < 0 || number > max) {
         luaL_argerror(L, arg,
@@ -137,7 +146,7 @@ static void read_guard(lua_State *L, int arg, tl_guard *guard)
 {
     if (!lua_istable(L, -1)) refuse(L, arg, "guard", "a grant, an array of grants or tidelock.UNGUARDED", -1);
     lua_getfield(L, -1, "token");
-    if (!lua_isinteger(L, -1)) refuse(L, arg, "guard.token", "an integer", -1);
+    if (!is_whole_number(L, -1)) refuse(L, arg, "guard.token", "an integer", -1);
     guard->token = (uint64_t) lua_tointeger(L, -1);
     lua_pop(L, 1);
     guard->token = guard_token(L, guard->token);

@@ -2,10 +2,9 @@
 
 local _, shared <const> = ...
 
--- "integer" and "float" for numbers. Before Lua 5.3 a whole one counts as an integer.
+-- "integer" and "float" for numbers. A whole one, such as 10 / 2, counts as an integer.
 local function kind_of(value)
   if type(value) ~= "number" then return type(value) end
-  if math.type then return math.type(value) end
   return value % 1 == 0 and "integer" or "float"
 end
 
@@ -39,7 +38,7 @@ local function check_options(options, kinds)
   for name, given in pairs(options) do
     local kind <const>, value <const> = kinds[name], whole_ms(name, given)
     if not kind then error("unknown option " .. tostring(name), 3) end
-    checked[name] = value
+    checked[name] = kind == "integer" and math.tointeger and math.tointeger(value) or value
     if kind_of(value) ~= kind then
       if name == "guard" then error("guard must be a grant, an array of grants or tidelock.UNGUARDED", 3) end
       error(("the option %s must be of type %s"):format(name, kind), 3)

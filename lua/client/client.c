@@ -10,7 +10,7 @@
 
 #define CLIENT "tidelock.client"
 
-enum { SESSION_MS_DEFAULT = 10000, LOCK_DELAY_MS_MAX = 60000 };
+enum { SESSION_MS_DEFAULT = 10000 };
 
 struct client {
     tl_client *tl; /* NULL: closed */
@@ -142,46 +142,46 @@ static int client_query(lua_State *L)
     return codec_push_result(L, s, bytes_of(s->got, len), null);
 }
 
-/* In C, a delay of 0 is the usual one. */
-static uint32_t option_delay(lua_State *L, int arg)
+tl_acquire_options acquire_options(lua_State *L, int arg)
 {
-    const lua_Integer delay_ms = option_integer(L, arg, "delay_ms", -1, LOCK_DELAY_MS_MAX);
+    const unsigned flags = (option_flag(L, arg, "try") ? TL_TRY : 0u) |
+                           (option_flag(L, arg, "nested") ? TL_NESTED : 0u);
 
-    if (delay_ms < 0) return 0;
-    return delay_ms == 0 ? TL_NO_DELAY : (uint32_t) delay_ms;
+    return (tl_acquire_options){ .size = sizeof(tl_acquire_options),
+                                 .wait_ms = option_ms(L, arg, "wait_ms"),
+                                 .timeout_ms = option_ms(L, arg, "timeout_ms"),
+                                 .flags = flags,
+                                 .release = option_text(L, arg, "release") };
 }
 
-tl_call_options lock_options(lua_State *L, int arg, bool *try_only, uint32_t *wait_ms)
+/* request_grant(function, args, options) -> the function's result. grant.lua checks the options. */
+static int client_request_grant(lua_State *L)
 {
-    static const char *const names[] = { "wait_ms",   "try",        "delay_ms",
-                                         "reentrant", "timeout_ms", "scope", NULL };
-
-    options_check(L, arg, names);
-    *wait_ms = option_ms(L, arg, "wait_ms");
-    *try_only = option_flag(L, arg, "try");
-    return (tl_call_options){ .size = sizeof(tl_call_options),
-                              .timeout_ms = option_ms(L, arg, "timeout_ms"),
-                              .delay_ms = option_delay(L, arg),
-                              .reentrant = option_flag(L, arg, "reentrant") };
-}
-
-/* lock_acquire(path, options) -> path and token of the grant */
-static int client_lock_acquire(lua_State *L)
-{
-    const char *path = argument_text(L, 2, "path");
-    uint32_t wait_ms;
-    bool try_only;
+    const char *function = argument_text(L, 2, "function");
+    size_t len = 0;
     tl_lock lock;
-    const tl_call_options how = lock_options(L, 3, &try_only, &wait_ms);
-    tl_client *tl = ask_begin(L, 3);
-    int code = TL_CLOSED;
 
-    if (tl != NULL && try_only) code = tl_lock_try_as(tl, path, &how, &lock);
-    if (tl != NULL && !try_only) code = tl_lock_acquire_as(tl, path, wait_ms, &how, &lock);
-    if (ask_end(L, code) != 0) return fail(L, code);
-    lua_pushstring(L, lock.path);
-    lua_pushinteger(L, (lua_Integer) lock.token);
-    return 2;
+    lua_settop(L, 4);
+    const tl_acquire_options how = acquire_options(L, 4);
+    struct scratch *s = scratch_push(L);
+    codec_encode(L, 3, &s->packed);
+    tl_client *tl = ask_begin(L, 4);
+    const int code =
+        ask_end(L, tl == NULL ? TL_CLOSED
+                              : tl_acquire(tl, function, s->packed.ptr, s->packed.len, &how, &lock,
+                                           &s->got, &len));
+
+    if (code != 0) return fail_with_details(L, code, s, len);
+    return push_grant(L, s, bytes_of(s->got, len), &lock);
+}
+
+int push_grant(lua_State *L, struct scratch *s, struct bytes packed, const tl_lock *lock)
+{
+    const int count = codec_push_result(L, s, packed, false);
+    tl_client *tl = client_open(L, 1);
+
+    if (count > 1 && tl != NULL) (void) tl_release_async(tl, lock, NULL, NULL);
+    return count;
 }
 
 /* --- the service --- */
@@ -512,7 +512,7 @@ void client_setup(lua_State *L, int module, int shared, int native)
         { "quotas", client_quotas },
         { "scope", scope_new },        { "sleep", client_sleep },
         { "reopen_session", client_reopen_session },
-        { "watch", watch_new },        { "lock_acquire", client_lock_acquire },
+        { "watch", watch_new },        { "request_grant", client_request_grant },
         { "session", client_session }, { "close", client_close },
         { "path", client_path },       { "reachable", client_reachable },
         { NULL, NULL },

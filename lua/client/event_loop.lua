@@ -62,13 +62,14 @@ end
 for name, start in pairs(native.starts) do
   evented[name] = function(self, ...)
     local this <const> = this_coroutine()
-    local options <const> = name == "call" and select(3, ...)
+    local may_grant <const> = name == "call" or name == "request_grant"
+    local options <const> = may_grant and select(3, ...)
     local is_release <const> = type(options) == "table" and options.guard == guards.RELEASE
     if guards.lingers(self) and not is_release then return nil, guards.closed_error() end
     local ticket <const>, err <const> = start(self.raw, ...)
     if not ticket then return nil, err end
-    return await(self, { coroutine = this, ticket = ticket, operation = name == "call" and ... or name,
-                         is_release = is_release })
+    return await(self, { coroutine = this, ticket = ticket, is_release = is_release, may_grant = may_grant,
+                         release = name == "request_grant" and options.release or nil })
   end
 end
 
@@ -85,29 +86,15 @@ for _, name in ipairs { "session", "path", "reachable", "scope", "reopen_session
   evented[name] = function(self, ...) return method(self.raw, ...) end
 end
 
-local RELEASE_OF <const> = {
-  lock_acquire = "lock.release", ["lock.acquire"] = "lock.release", ["lock.acquire_all"] = "lock.release",
-  ["rwlock.read"] = "rwlock.release", ["rwlock.write"] = "rwlock.release",
-  ["semaphore.acquire"] = "semaphore.release", ["election.campaign"] = "election.resign",
-  ["queue.claim"] = "queue.give_back", ["registry.join"] = "registry.leave",
-}
-
--- The coroutine was closed after its response had arrived. A repeated join has created nothing.
-local function return_unreceived(c, operation, value, token)
-  if not RELEASE_OF[operation] or not value then return end
-  local grant <const> = type(value) == "table" and value or { path = c:path(value), token = token }
-  if grant.version and grant.version ~= grant.token then return end
-  native.starts.call(c.raw, RELEASE_OF[operation],
-                     { path = grant.path, token = grant.token, paths = grant.paths, unused = grant.item and true },
-                     { guard = guards.RELEASE })
-end
-
 -- Returns the traceback if the coroutine has failed. Closing it then releases its grants.
 local function resume(c, ticket, ...)
   local one <const> = c.waiting[ticket]
   c.waiting[ticket] = nil
   if not one then return nil end
-  if coroutine.status(one.coroutine) == "dead" then return return_unreceived(c, one.operation, ...) end
+  if coroutine.status(one.coroutine) == "dead" then
+    if one.may_grant then shared.grant.return_unreceived(c, one.release, ...) end
+    return nil
+  end
   local done <const>, why <const> = coroutine.resume(one.coroutine, ...)
   if done then return nil end
   local traceback <const> = debug.traceback(one.coroutine, tostring(why))

@@ -1,14 +1,16 @@
--- grant.lua -- the life cycle that locks, permits, terms, claims and memberships share.
+-- grant.lua -- the life cycle that all grants share, those of built-in recipes and of the user's own.
 
 local tidelock <const>, shared <const> = ...
 local native <const>, failure <const> = shared.native, shared.failure
 local check_options <const>, PLAIN <const>, guards <const> = shared.check_options, shared.PLAIN, shared.guards
-local unpack <const> = table.unpack or rawget(_G, "unpack")
+local request <const> = shared.client.request_grant
+shared.client.request_grant = nil
 
 -- By grant:
 --   watch      has no events, and its next() fails once the grant has ended
 --   loss       why the grant was lost; `seen`: the application has been given that error
 --   session    its ID
+--   release    the name of the function that releases it
 --   releasing, released
 --   in_block   use(), a leader loop or a worker loop is running a function under it
 --   scope      of the leader loop that runs this term; `in_loop`: there is such a loop
@@ -107,7 +109,11 @@ local function forget(grant)
   guards.lift(grant)
 end
 
--- Ends a grant with the recipe function `name`, and returns its result, or nil, err. A grant whose
+-- After these errors of a release function, the C half deletes the grant's nodes.
+local FAULTS_OF_RECIPE <const> = { refused = true, script_failed = true, no_recipe = true, no_function = true,
+                                   over_budget = true, resting = true }
+
+-- Ends a grant with the recipe function `name`, and returns its result, which may be nil, or nil, err. A grant whose
 -- release was certainly rejected is still held. A release that may still take effect is not repeated,
 -- because it would end another re-entrant hold.
 local function give_back(grant, name, extra, options)
@@ -119,7 +125,7 @@ local function give_back(grant, name, extra, options)
   state.releasing = true
   local result <const>, err <const> = send_release(grant, name, args, options)
   state.releasing = false
-  if result or err.maybe_done then finish(grant) end
+  if not err or err.maybe_done or name == state.release and FAULTS_OF_RECIPE[err.code] then finish(grant) end
   if err and err.code == "session_expired" then lose(grant, err.code, "the session has expired") end
   if err and err.code == "closed" then lose(grant, err.code, "the client was closed") end
   return result, err
@@ -135,12 +141,12 @@ local function release(grant, extra, options)
     guards.lift(grant)
     return true
   end
-  local how <const> = getmetatable(grant).release_by
-  local result <const>, err <const> = give_back(grant, how.name, extra, options)
-  if result and result[how.outcome] == false then lose(grant, "no_node", "it had ended before its release") end
+  local result <const>, err <const> = give_back(grant, states[grant].release, extra, options)
+  local was_lost <const> = result == false or type(result) == "table" and result[getmetatable(grant).outcome] == false
+  if was_lost then lose(grant, "no_node", "it had ended before its release") end
   guards.lift(grant)
   if states[grant].loss then return nil, states[grant].loss end
-  if not result then return nil, err end
+  if err then return nil, err end
   return true
 end
 
@@ -218,27 +224,90 @@ function base:use(fn)
   return true
 end
 
--- `outcome` is the field of the function's result that is false if there was nothing to release.
-local function class_of(name, outcome)
-  local class <const> = { release_by = { name = name, outcome = outcome } }
+-- --- acquiring ---
+
+local classes <const> = {} -- of the built-in recipes, by their release function
+
+-- `outcome` is the field of that function's result that is false if there was nothing to release. A class may
+-- add late_args(result) for return_unreceived(). Its grants also have the fields of their result.
+local function class_of(release_name, outcome)
+  local class <const> = { release_name = release_name, outcome = outcome }
   for key, method in pairs(base) do class[key] = method end
   class.__index = class
+  if release_name then classes[release_name] = class end
   return class
 end
 
--- `deadline` is that of the maximum hold time, by native.clock_ms(). The process may have been paused past the
--- session's deadline since the grant arrived.
-local function adopt(class, grant, deadline)
-  local c <const> = grant.client
-  local watch <const> = native.watch_lock(c.raw or c, grant.token, deadline or 0, unpack(grant.paths or { grant.path }))
-  states[grant] = { watch = c.raw and shared.wrap_watch(c, watch) or watch, session = select(3, c:session()) }
+local DECLARED <const> = class_of(nil, "released")
+
+local function below_prefix(c, path)
+  local prefix <const> = c:path("/")
+  if prefix == "/" or not prefix then return path end
+  return path == prefix and "/" or path:sub(#prefix + 1)
+end
+
+local function grant_of_result(c, class, result)
+  local grant <const> = { client = c, path = below_prefix(c, result.path), token = result.token, result = result }
+  for i, path in ipairs(type(result.paths) == "table" and result.paths or {}) do
+    grant.paths = grant.paths or {}
+    grant.paths[i] = below_prefix(c, path)
+  end
+  for name, value in pairs(class.release_name and result or {}) do
+    if grant[name] == nil and class[name] == nil then grant[name] = value end
+  end
+  return grant
+end
+
+-- The one path of all acquisitions. It returns a grant, or false, err: unlike nil, false is no valid guard.
+-- The process may have been paused past the session's deadline since the grant arrived.
+local function request_grant(c, class, name, args, given)
+  local release_name <const> = given.release or class.release_name
+  local result <const>, err <const> = (c.raw and c.request_grant or request)(c, name, args, {
+    wait_ms = given.wait_ms, try = given.try, timeout_ms = given.timeout_ms, scope = given.scope,
+    release = release_name, nested = guards.is_guarded(c) })
+  if not result then return false, err end
+  local grant <const> = grant_of_result(c, class, result)
+  local watch <const> = native.watch_lock(c.raw or c, grant.path, grant.token)
+  states[grant] = { watch = c.raw and shared.wrap_watch(c, watch) or watch, session = select(3, c:session()),
+                    release = release_name or result.release }
   local ended <const> = end_of(grant)
-  if ended and (ended.code == "session_expired" or ended.code == "closed") then return nil, ended end
+  if ended and (ended.code == "session_expired" or ended.code == "closed") then return false, ended end
   guards.add(grant)
   return setmetatable(grant, class)
 end
 
+-- An acquisition sends no guard, but code that has lost a grant gets no further one.
+local function acquire(c, class, name, args, given)
+  local held <const>, err <const> = guards.check(c)
+  if not held then return false, err end
+  return request_grant(c, class, name, args, given)
+end
+
+-- For a result that arrived when its coroutine had been closed.
+local function return_unreceived(c, release_name, result)
+  if type(result) ~= "table" or type(result.path) ~= "string" or not result.token then return end
+  local name <const>, args = release_name or result.release, {}
+  if classes[name] and classes[name].late_args then args = classes[name].late_args(result) end
+  if type(name) ~= "string" or not args then return end
+  args.path, args.token, args.paths = result.path, result.token, result.paths
+  native.starts.call(c.raw, name, args, { guard = guards.RELEASE })
+end
+
+local ACQUIRE <const> = shared.accepts { wait_ms = "integer", try = "boolean", timeout_ms = "integer",
+                                         release = "string" }
+
+--- Call a recipe function that declares a grant.
+-- @param name, args       as in call
+-- @param options.wait_ms, options.try, options.timeout_ms  as in lock
+-- @param options.release  "recipe.function", instead of the release function that the recipe declares
+-- @return a grant with the methods of a lock, and the function's whole result as `result`; or false, err
+function shared.client:acquire(name, args, options)
+  shared.check(name, "string", "name")
+  return acquire(self, DECLARED, name, args, check_options(options, ACQUIRE))
+end
+
 shared.grant = { states = states, args_of = args_of, end_of = end_of, lose = lose, report = report, finish = finish,
-                 give_back = give_back, send_release = send_release, forget = forget, is_closing = is_closing,
-                 is_ending = is_ending, release = release, release_explicitly = release_explicitly,
-                 end_block = end_block, run_block = run_block, class_of = class_of, adopt = adopt }
+                 give_back = give_back, forget = forget, is_closing = is_closing, is_ending = is_ending,
+                 release = release, release_explicitly = release_explicitly, end_block = end_block,
+                 run_block = run_block, class_of = class_of, below_prefix = below_prefix, acquire = acquire,
+                 request_grant = request_grant, return_unreceived = return_unreceived }

@@ -51,6 +51,11 @@ local function note_release(grant)
   if next(by_session[session]) == nil then by_session[session] = nil end
 end
 
+function guards.is_guarded(c)
+  local list <const> = own_grants(raw_of(c))
+  return list ~= nil and list[1] ~= nil
+end
+
 function guards.take_over(grant)
   for _, list in pairs(holders[raw_of(grant.client)] or {}) do remove(list, grant) end
   guards.add(grant)

@@ -99,6 +99,7 @@ static void keep_result(struct lua_answer *a, const tl_result *r)
         break;
     case GRANT:
         a->lock = *r->lock;
+        keep(a, r->value, r->value_len);
         break;
     case STAT:
     case DONE:
@@ -306,16 +307,16 @@ static int loop_query(lua_State *L)
                             with_null(a, null)));
 }
 
-static int loop_lock(lua_State *L)
+static int loop_request_grant(lua_State *L)
 {
-    const char *path = argument_text(L, 2, "path");
-    bool try_only;
-    uint32_t wait_ms;
-    const tl_call_options how = lock_options(L, 3, &try_only, &wait_ms);
+    const char *function = argument_text(L, 2, "function");
 
-    START(GRANT, 3,
-          try_only ? tl_lock_try_as_async(tl, path, &how, on_done, a)
-                   : tl_lock_acquire_as_async(tl, path, wait_ms, &how, on_done, a));
+    lua_settop(L, 4);
+    const tl_acquire_options how = acquire_options(L, 4);
+    struct scratch *s = scratch_push(L);
+    codec_encode(L, 3, &s->packed);
+    START(GRANT, 4,
+          tl_acquire_async(tl, function, s->packed.ptr, s->packed.len, &how, on_done, a));
 }
 
 static int loop_sleep(lua_State *L)
@@ -373,9 +374,7 @@ static int push_answer(lua_State *L, const struct lua_answer *a)
         push_stat(L, &a->stat);
         return 1;
     case GRANT:
-        lua_pushstring(L, a->lock.path);
-        lua_pushinteger(L, (lua_Integer) a->lock.token);
-        return 2;
+        return push_grant(L, scratch_push(L), bytes_of(a->text, a->len), &a->lock);
     case NAMES:
         push_names(L, a->text, a->count);
         lua_pushboolean(L, a->more);
@@ -455,7 +454,7 @@ void loop_setup(lua_State *L, int native)
         { "children", loop_children },
         { "call", loop_call },
         { "query", loop_query },
-        { "lock_acquire", loop_lock },
+        { "request_grant", loop_request_grant },
         { "sleep", loop_sleep },
         { NULL, NULL },
     };

@@ -51,6 +51,8 @@ const char *argument_text(lua_State *L, int arg, const char *name);
 /* Data: a string, or tidelock.null (ptr NULL). */
 struct bytes argument_data(lua_State *L, int arg, const char *name);
 
+bool is_whole_number(lua_State *L, int index); /* also a float, such as 10 / 2 */
+
 /* The table of options at `arg`, or nothing there; `names` ends with NULL. Refuses any
  * other name: a misspelt `version` would overwrite what it was to protect. */
 void options_check(lua_State *L, int arg, const char *const *names);
@@ -107,8 +109,9 @@ tl_client *client_open(lua_State *L, int index);
 tl_client *ask_begin(lua_State *L, int options);
 int ask_end(lua_State *L, int code);
 void client_setup(lua_State *L, int module, int shared, int native); /* shared.client: methods */
-/* Options of a lock, at `arg`. */
-tl_call_options lock_options(lua_State *L, int arg, bool *try_only, uint32_t *wait_ms);
+tl_acquire_options acquire_options(lua_State *L, int arg);
+/* As codec_push_result(). It gives back a grant whose result this Lua cannot represent. */
+int push_grant(lua_State *L, struct scratch *s, struct bytes packed, const tl_lock *lock);
 /* Options of client:call, at `arg`, other than the guard. */
 tl_call_options recipe_options(lua_State *L, int arg, bool *null, uint32_t *wait_ms);
 /* Begins to end the sessions of the clients that this thread has opened. Any thread may call it. */
@@ -167,12 +170,11 @@ void mirror_setup(lua_State *L, int module); /* sets its field open_mirror */
 
 void watch_setup(lua_State *L);
 int watch_new(lua_State *L); /* client:watch(path, options) */
-/* (client, token, deadline, path, ...): a watch whose next() fails with the reason once one of
- * these locks has ended. */
+/* (client, path, token): a watch whose next() fails with the reason once this grant has ended. */
 int watch_new_of_lock(lua_State *L);
 /* (watch) -> the ticket that its event-loop client delivers when the watch has news. */
 int watch_bell(lua_State *L);
 int watch_is_held(lua_State *L); /* (such a watch) -> tl_lock_held() */
-int watch_clock(lua_State *L); /* () -> the milliseconds of the clock of such deadlines */
+int watch_clock(lua_State *L); /* () -> the milliseconds of the C library's clock */
 
 #endif

@@ -99,7 +99,7 @@ static void check_members(lua_State *L, int op, lua_Integer number, const struct
 
 static uint64_t token_of(lua_State *L, lua_Integer number, const char *why)
 {
-    if (!lua_isinteger(L, -1)) refuse(L, number, why);
+    if (!is_whole_number(L, -1)) refuse(L, number, why);
     const lua_Integer token = lua_tointeger(L, -1);
 
     lua_pop(L, 1);

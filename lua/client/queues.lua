@@ -56,11 +56,14 @@ end
 -- @param options.wait_ms, options.try  as in lock
 -- @param options.lease_ms  the claim ends this long after it was granted or extended
 -- @return a claim {value, item, path, token} with the methods of a lock; release() and give_back()
---         return the item to the queue. A tracked item has `id` and `attempts`. Or nil, err
+--         return the item to the queue. A tracked item has `id` and `attempts`. Or false, err
 function queue:claim(options)
   local given <const> = check_options(options, CLAIM)
-  return acquire(self.client, claim, "queue.claim", self.path, { lease = given.lease_ms }, given,
-                 "the queue is empty")
+  return acquire(self.client, claim, "queue.claim", self.path, { lease = given.lease_ms }, given)
+end
+
+function claim.late_args()
+  return { unused = true }
 end
 
 local GIVE_BACK <const> = accepts { unused = "boolean" }

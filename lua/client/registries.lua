@@ -23,7 +23,7 @@ end
 -- @param options.state  "up" (the default), "draining" or "down"
 -- @param options.health_timeout_ms  the member is marked down whenever this long passes without a
 --         heartbeat()
--- @return a membership with the methods of a lock, and update() and leave(); or nil, err
+-- @return a membership with the methods of a lock, and update() and leave(); or false, err
 function registry:join(id, data, options)
   check(id, "string", "id")
   check_optional(data, "string", "data")
@@ -32,6 +32,11 @@ function registry:join(id, data, options)
     { id = id, data = data, state = given.state, health_timeout = given.health_timeout_ms }, given)
   if joined then joined.id, joined.registry = id, self end
   return joined, err
+end
+
+-- A repeated join has created nothing.
+function membership.late_args(result)
+  return (result.version or result.token) == result.token and {} or nil
 end
 
 --- Become a member, and join again after every loss, in a new session if necessary.

@@ -6,7 +6,8 @@
 --
 -- Every failure is `nil, err`, where err is {code = "no_node", message = "...", maybe_done =
 -- false} and reads well as a string, so assert() works on methods. maybe_done: a write was sent,
--- and may have been done all the same. A wrong type of argument raises an error.
+-- and may have been done all the same. A wrong type of argument raises an error. A failed
+-- acquisition is `false, err`, because {guard = nil} would be a write without a guard.
 -- Each write is done once, whatever server fails meanwhile; code "pending"
 -- says that it goes on in the background, "session_expired" that locks and ephemeral nodes
 -- are gone.
@@ -23,9 +24,8 @@ local client <const>, native <const>, failure <const> = shared.client, shared.na
 local check <const>, check_optional <const> = shared.check, shared.check_optional
 local check_options <const>, accepts <const>, PLAIN <const> = shared.check_options, shared.accepts, shared.PLAIN
 local follow <const>, grants <const>, guards <const> = shared.follow, shared.grant, shared.guards
-local grant_class <const>, granted <const>, grant_of <const> = grants.class_of, grants.adopt, grants.args_of
-local lock_acquire <const>, clock_ms <const> = client.lock_acquire, native.clock_ms
-client.lock_acquire = nil
+local grant_class <const>, below_prefix <const> = grants.class_of, grants.below_prefix
+local clock_ms <const> = native.clock_ms
 
 local GUARDED <const> = accepts { guard = "table" }
 local WAIT <const> = accepts { wait_ms = "integer" }
@@ -244,30 +244,12 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 -- @function client:close
 -- @return true
 
-local function below_prefix(c, path)
-  local prefix <const> = c:path("/")
-  if prefix == "/" or not prefix then return path end
-  return path:sub(#prefix + 1)
-end
-
--- Calls a function that returns a grant. `taken` describes a failed `try`.
-local function request_grant(c, class, name, path, args, given, taken)
-  local full <const>, why <const> = c:path(path)
-  if not full then return nil, why end
-  args.path, args.try = full, given.try
-  local grant <const>, err <const> =
-    c:call(name, args, guards.without { wait_ms = given.wait_ms, scope = given.scope })
-  if err then return nil, err end
-  if not grant then return nil, failure("refused", ("%s at %s (%s)"):format(taken, path, name)) end
-  grant.client, grant.path = c, below_prefix(c, grant.path)
-  return granted(class, grant)
-end
-
--- An acquisition sends no guard, but code that has lost a grant gets no further one.
-local function acquire(c, ...)
-  local held <const>, err <const> = guards.check(c)
-  if not held then return nil, err end
-  return request_grant(c, ...)
+-- Acquires the grant of a built-in recipe at `path`.
+local function acquire(c, class, name, path, args, given)
+  local full <const>, err <const> = c:path(path)
+  if not full then return false, err end
+  args.path = full
+  return grants.acquire(c, class, name, args, given)
 end
 
 -- For configuration.lua, queues.lua and registries.lua.
@@ -279,64 +261,31 @@ shared.acquire = acquire
 
 local lock <const> = grant_class("lock.release", "released")
 local LOCKS <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer" }
-local LIMITED <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
-                                  reentrant = "boolean", timeout_ms = "integer" }
-local HOLD_REFRESH_SHARE <const> = 20
+local LOCK <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
+                               reentrant = "boolean", timeout_ms = "integer" }
+local DELAY_MS_MAX <const> = 60000
 
--- `remaining` counts from `sent`. If the call has waited, a second call gets a current value.
-local function find_deadline(grant, remaining, sent, scope)
-  if clock_ms() - sent > remaining / HOLD_REFRESH_SHARE then
-    sent = clock_ms()
-    local now <const>, err <const> = grant.client:call("lock.remaining", grant_of(grant),
-                                                       guards.without { scope = scope, wait_ms = remaining })
-    if not now then return nil, err end
-    remaining = now.remaining
-  end
-  if clock_ms() < sent + remaining then return sent + remaining end
-  return nil, failure("no_node", "the lock was lost immediately after it was acquired; check whether " ..
-                                 "`max_hold_ms` is too short")
-end
-
-local function acquire_limited(c, name, args, given)
-  local held <const>, lost <const> = guards.check(c)
-  if not held then return nil, lost end
-  args.try, args.delay, args.max_hold = given.try, given.delay_ms, given.max_hold_ms
-  local sent <const> = clock_ms()
-  local value <const>, err <const> = c:call(name, args, guards.without {
-    wait_ms = given.wait_ms, scope = given.scope, timeout_ms = given.timeout_ms })
-  if not value then
-    return nil, err or failure("refused", ("another client holds the lock or is waiting for it (%s %s)")
-                                          :format(name, args.path or args.paths[1]))
-  end
-  local grant <const> = { client = c, path = below_prefix(c, value.path), token = value.token, paths = value.paths }
-  for i, path in ipairs(grant.paths or {}) do grant.paths[i] = below_prefix(c, path) end
-  if not value.remaining then return granted(lock, grant) end
-  local deadline, why
-  local function give_up() -- the release continues in the background
-    if not deadline then grants.send_release(grant, "lock.release", grant_of(grant), { scope = c:scope(1) }) end
-    deadline = deadline or 0
-  end
-  local _ <close> = setmetatable({}, { __close = give_up })
-  deadline, why = find_deadline(grant, value.remaining, sent, given.scope)
-  if deadline then return granted(lock, grant, deadline) end
-  give_up()
-  return nil, why
+local function lock_args(given)
+  if (given.delay_ms or 0) > DELAY_MS_MAX then error("delay_ms must be 0 to " .. DELAY_MS_MAX, 3) end
+  return { delay = given.delay_ms, max_hold = given.max_hold_ms, reentrant = given.reentrant or nil }
 end
 
 --- Take several locks in one transaction, without deadlock.
 -- @param paths  an array of 1 to 64 lock directories
 -- @param options.wait_ms, options.try, options.delay_ms, options.max_hold_ms  as in lock
 -- @return a lock that is lost when any of them is. Its `paths` are the holder nodes, sorted, and as a
---         guard it checks all of them. Or nil, err
+--         guard it checks all of them. Or false, err
 function client:lock_all(paths, options)
   check(paths, "table", "paths")
-  local given <const>, full <const> = check_options(options, LOCKS), {}
+  local given <const> = check_options(options, LOCKS)
+  local args <const> = lock_args(given)
+  args.paths = {}
   for i, path in ipairs(paths) do
-    local one <const>, err <const> = self:path(path)
-    if not one then return nil, err end
-    full[i] = one
+    local full <const>, err <const> = self:path(path)
+    if not full then return false, err end
+    args.paths[i] = full
   end
-  return acquire_limited(self, "lock.acquire_all", { paths = full }, given)
+  return grants.acquire(self, lock, "lock.acquire_all", args, given)
 end
 
 --- Take a lock, waiting for it if need be.
@@ -351,19 +300,11 @@ end
 --         before another client can get it, even if no server is reachable
 -- @param options.timeout_ms until a server has heard of it
 -- @return a lock {path, token}, which guards this coroutine's writes until it is released. <close>
---         releases it, and the collector does not. Or nil, err
+--         releases it, and the collector does not. Or false, err
 function client:lock(path, options)
-  if type(options) == "table" and options.max_hold_ms ~= nil then
-    local given <const>, full <const>, err <const> = check_options(options, LIMITED), self:path(path)
-    if not full then return nil, err end
-    return acquire_limited(self, "lock.acquire", { path = full, reentrant = given.reentrant }, given)
-  end
-  local held <const>, lost <const> = guards.check(self)
-  if not held then return nil, lost end
-  local take <const> = self.raw and self.lock_acquire or lock_acquire
-  local node <const>, token <const> = take(self, path, options)
-  if not node then return nil, token end
-  return granted(lock, { client = self, path = node, token = token })
+  check(path, "string", "path")
+  local given <const> = check_options(options, LOCK)
+  return acquire(self, lock, "lock.acquire", path, lock_args(given), given)
 end
 
 local rwlock <const> = grant_class("rwlock.release", "released")
@@ -373,32 +314,29 @@ local SEMAPHORE <const> = accepts { wait_ms = "integer", try = "boolean", limit 
 
 --- Take a read-write lock for shared access.
 -- @param options.wait_ms, options.try, options.reentrant  as in lock
--- @return a grant with the methods of a lock, or nil, err
+-- @return a grant with the methods of a lock, or false, err
 function client:read_lock(path, options)
   check(path, "string", "path")
   local given <const> = check_options(options, RWLOCK)
-  return acquire(self, rwlock, "rwlock.read", path, { reentrant = given.reentrant }, given,
-                 "a writer holds or awaits the lock")
+  return acquire(self, rwlock, "rwlock.read", path, { reentrant = given.reentrant }, given)
 end
 
 --- The same for exclusive access.
 function client:write_lock(path, options)
   check(path, "string", "path")
   local given <const> = check_options(options, RWLOCK)
-  return acquire(self, rwlock, "rwlock.write", path, { reentrant = given.reentrant }, given,
-                 "another client holds or awaits the lock")
+  return acquire(self, rwlock, "rwlock.write", path, { reentrant = given.reentrant }, given)
 end
 
 --- Take permits of a semaphore.
 -- @param options.limit   the total number of permits; the first caller must give it
 -- @param options.weight  how many to take; left out: 1
 -- @param options.wait_ms, options.try  as in lock
--- @return a grant with the methods of a lock, or nil, err
+-- @return a grant with the methods of a lock, or false, err
 function client:semaphore(path, options)
   check(path, "string", "path")
   local given <const> = check_options(options, SEMAPHORE)
-  return acquire(self, permit, "semaphore.acquire", path, { limit = given.limit, weight = given.weight },
-                 given, "the semaphore has too few free permits")
+  return acquire(self, permit, "semaphore.acquire", path, { limit = given.limit, weight = given.weight }, given)
 end
 
 -- --- elections ---
@@ -417,11 +355,11 @@ end
 -- @param value            what others shall see of us, such as an address
 -- @param options.wait_ms  how long to wait: err.code is "timeout" then
 -- @param options.try      true: do not wait; err.code is "refused" while another one leads
--- @return a leadership {path, token, value} with the methods of a lock, or nil, err
+-- @return a leadership {path, token, value} with the methods of a lock, or false, err
 function election:campaign(value, options)
   check_optional(value, "string", "value")
   return acquire(self.client, leadership, "election.campaign", self.path, { value = value },
-                 check_options(options, ACQUIRE), "another candidate is the leader")
+                 check_options(options, ACQUIRE))
 end
 
 local SHORT_TERM_MS <const> = 500 -- the loop pauses for up to this long after a shorter term
@@ -459,7 +397,10 @@ function election:while_leading(value, task, options)
   while again do
     local term
     term, err = c:reopen_session()
-    if term then term, err = request_grant(c, leadership, "election.campaign", self.path, { value = value }, given) end
+    if term then
+      term, err = grants.request_grant(c, leadership, "election.campaign", { path = c:path(self.path), value = value },
+                                       given)
+    end
     if not term then
       again, err = loop:retry("election.campaign", err, given.scope)
     else

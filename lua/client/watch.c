@@ -380,25 +380,13 @@ static void on_lock_end(void *ctx, int code)
 /* The paths follow the deadline, which is a time of watch_clock(), or 0. */
 int watch_new_of_lock(lua_State *L)
 {
-    enum { AT_TOKEN = 2, AT_DEADLINE, AT_PATHS };
-    const int count = lua_gettop(L) - AT_PATHS + 1;
+    tl_lock lock = { .token = (uint64_t) luaL_checkinteger(L, 3) };
 
     (void) client_open(L, 1); /* it is one */
-    const uint64_t token = (uint64_t) luaL_checkinteger(L, AT_TOKEN);
-    const uint64_t deadline_ms = (uint64_t) luaL_checkinteger(L, AT_DEADLINE);
-
-    luaL_argcheck(L, count >= 1 && count <= TL_LOCKS_MAX, AT_PATHS, "expected 1 to 64 paths");
-    tl_lock one, *locks = count == 1 ? &one : lua_newuserdatauv(L, (size_t) count * sizeof one, 0);
-
-    for (int i = 0; i < count; i++) {
-        snprintf(locks[i].path, sizeof one.path, "%s", argument_text(L, AT_PATHS + i, "path"));
-        locks[i].token = token;
-    }
+    snprintf(lock.path, sizeof lock.path, "%s", argument_text(L, 2, "path"));
     struct lua_watch *w = watch_push(L);
     tl_client *tl = client_open(L, 1);
-    const int code = tl == NULL ? TL_CLOSED
-                                : tl_lock_watch_all(tl, locks, (size_t) count, deadline_ms,
-                                                    on_lock_end, w, &w->grant);
+    const int code = tl == NULL ? TL_CLOSED : tl_lock_watch(tl, &lock, on_lock_end, w, &w->grant);
 
     if (code != 0) on_lock_end(w, code);
     return 1;

@@ -118,8 +118,10 @@ class Front:
             error = UNHEARD
         return [1, m[1], grown(error), grown(result)]
 
-    def members(self, members: dict[int, str]) -> dict[int, str]:
-        return {i: self.fronts.get(address, "") for i, address in members.items()}
+    def members(self, members: Any) -> Any:
+        if isinstance(members, dict):  # protocol 1
+            return {i: self.fronts.get(address, "") for i, address in members.items()}
+        return [dict(m, client=self.fronts.get(m["client"], "")) for m in members]
 
 
 def grow(servers: list[str], kinds: bool = False) -> str:

@@ -81,7 +81,7 @@ class ScriptedServer:
                     "cluster": "tidelock", "features": [], "members": []}
         if method == "status":
             self.cluster.on_status(self)
-            members = {s.node: dict(s.member, client=s.address) for s in servers}
+            members = [dict(s.member, id=s.node, client=s.address) for s in servers]
             return dict(self.status, members=members)
         self.cluster.requests.append((self.node, method, params))
         self.cluster.on_request(method, params)

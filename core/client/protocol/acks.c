@@ -43,8 +43,8 @@ void acks_failed(struct client_core *c, uint64_t retry_ms)
 
 uint64_t acks_next_ms(const struct client_core *c)
 {
-    const bool can_send = c->stage == CLIENT_READY && c->can_ack && session_lives(c) &&
-                          !c->closing && !c->control_asked[CONTROL_ACK];
+    const bool can_send = c->stage == CLIENT_READY && session_lives(c) && !c->closing &&
+                          !c->control_asked[CONTROL_ACK];
 
     return can_send ? c->acks.due_ms : NEVER;
 }

@@ -35,7 +35,7 @@ void control_hello(struct client_core *c, uint64_t now_ms)
 
     control_begin(c, now_ms, CONTROL_HELLO, METHOD_HELLO);
     pack_array(&c->out, 1u + (options > 0));
-    pack_uint(&c->out, RPC_PROTO);
+    pack_uint(&c->out, CLIENT_PROTO);
     if (options > 0) pack_map(&c->out, options);
     if (c->cluster != NULL) {
         pack_cstr(&c->out, "cluster");
@@ -215,21 +215,9 @@ static const char *judge_lineage(struct client_core *c, const msgpack_object *he
     return NULL;
 }
 
-static bool has_feature(const msgpack_object *hello, const char *name)
+static void control_name(struct client_core *c, uint64_t now_ms)
 {
-    const msgpack_object *features = rpc_member(hello, "features");
-
-    if (features == NULL || features->type != MSGPACK_OBJECT_ARRAY) return false;
-    for (uint32_t i = 0; i < features->via.array.size; i++) {
-        if (bytes_equal(rpc_bytes(&features->via.array.ptr[i]), bytes_str(name))) return true;
-    }
-    return false;
-}
-
-/* Servers of the first release would refuse it. */
-static void control_name(struct client_core *c, uint64_t now_ms, const msgpack_object *hello)
-{
-    if (c->name == NULL || c->name[0] == '\0' || !has_feature(hello, "client_name")) return;
+    if (c->name == NULL || c->name[0] == '\0') return;
     control_begin(c, now_ms, CONTROL_NAME, METHOD_CLIENT_NAME);
     pack_array(&c->out, 1);
     pack_cstr(&c->out, c->name);
@@ -239,7 +227,7 @@ static int hello_done(struct client_core *c, uint64_t now_ms, const msgpack_obje
 {
     const struct bytes cluster = rpc_bytes(rpc_member(result, "cluster"));
 
-    if (rpc_uint(rpc_member(result, "proto"), 0) != RPC_PROTO) {
+    if (rpc_uint(rpc_member(result, "proto"), 0) != CLIENT_PROTO) {
         return hello_refused(c, ERR_BAD_PROTOCOL);
     }
     c->greeted = true;
@@ -254,12 +242,9 @@ static int hello_done(struct client_core *c, uint64_t now_ms, const msgpack_obje
         c->cluster = mem_zalloc(cluster.len + 1);
         memcpy(c->cluster, cluster.ptr, cluster.len);
     }
-    c->can_ack = has_feature(result, "session_ack");
-    c->can_watch_grants = has_feature(result, "grant_watch");
-    c->can_abandon = has_feature(result, "abandon");
     c->server_is_ready = rpc_is_true(rpc_member(result, "ready"));
     c->may_have_nearer = rpc_uint(rpc_member(result, "zone_count"), 1) != 1;
-    control_name(c, now_ms, result);
+    control_name(c, now_ms);
     stage_session(c, now_ms);
     return 0;
 }

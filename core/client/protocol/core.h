@@ -60,6 +60,8 @@
 static_assert(LIST_COUNT_MAX * (PATH_BYTES_MAX + 8u) < CLIENT_ANSWER_BYTES_MAX,
               "a page of children is an answer");
 
+enum { CLIENT_PROTO = 2 }; /* the version of the protocol that it speaks */
+
 struct client_core;
 
 struct client_session {
@@ -108,6 +110,10 @@ void client_core_stop(struct client_core *c); /* the same, but it stays allocate
 typedef void (*client_retry_fn)(void *ctx, enum method method, struct bytes params, int code,
                                 uint64_t delay_ms);
 void client_core_on_retry(struct client_core *c, client_retry_fn fn, void *ctx);
+
+/* A session's recipe call has succeeded after its caller stopped waiting. It may make requests. */
+typedef void (*client_late_fn)(void *ctx, const msgpack_object *result);
+void client_core_on_late_result(struct client_core *c, client_late_fn fn, void *ctx);
 
 /* What the next hello shows, so that the server knows who this is; NULL: nothing. Copied. The
  * caller sees to it that nobody else can read the connection. */

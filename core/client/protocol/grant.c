@@ -1,8 +1,7 @@
 /* grant.c -- detects that a grant's node was deleted. See client_core_grant_watch().
  *
  * On each connection, `grant.watch` checks that the node still exists, and the server then
- * sends `ephemeral_deleted` when it goes. This needs no permission. Servers before 0.3.0 lack
- * the method, so with them the client sets an ordinary watch and reads the node's stat. */
+ * sends `ephemeral_deleted` when it goes. This needs no permission. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
@@ -14,7 +13,7 @@ struct client_grant {
     struct list member;         /* of core->grants, until its end is reported */
     struct client_core *core;
     uint64_t token;
-    uint64_t watch, check;     /* handles of the ordinary watch and of a request; 0: none */
+    uint64_t check;            /* the handle of its `grant.watch` request; 0: none */
     struct client_grant *twin; /* the same watch in the core's helper, or NULL */
     bool releasing;
     client_grant_fn fn;
@@ -28,11 +27,10 @@ static struct bytes path_of(const struct client_grant *g)
     return bytes_of(g->path, g->path_len);
 }
 
-static void cancel_all(struct client_grant *g)
+static void cancel_check(struct client_grant *g)
 {
     client_core_cancel(g->core, g->check);
-    (void) client_core_unwatch(g->core, g->core->now_ms, g->watch);
-    g->watch = g->check = 0;
+    g->check = 0;
 }
 
 static void stop(struct client_grant *g)
@@ -42,7 +40,7 @@ static void stop(struct client_grant *g)
     table_remove(&g->core->grants_by_token, &g->by_token);
     client_grant_free(g->twin);
     g->twin = NULL;
-    cancel_all(g);
+    cancel_check(g);
 }
 
 /* The callback may free `g`. */
@@ -51,49 +49,6 @@ static void report(struct client_grant *g, int code)
     stop(g);
     g->fn(g->ctx, code);
 }
-
-static void ask(struct client_grant *g, struct client_request *request, struct buf *params)
-{
-    request->params = buf_bytes(params);
-    request->ctx = g;
-    client_core_cancel(g->core, g->check);
-    g->check = client_core_request(g->core, g->core->now_ms, request);
-    buf_fini(params);
-}
-
-/* --- with an older server --- */
-
-static void on_stat(void *ctx, int code, const char *message, const msgpack_object *result)
-{
-    struct client_grant *g = ctx;
-    const uint64_t czxid = rpc_uint(rpc_member(rpc_member(result, "stat"), "czxid"), 0);
-
-    (void) message;
-    g->check = 0;
-    if (code == ERR_NO_NODE || (code == 0 && czxid != g->token)) report(g, ERR_NO_NODE);
-}
-
-/* The node may have been deleted or replaced before the watch was set. */
-static void on_event(void *ctx, const struct client_event *e)
-{
-    struct client_grant *g = ctx;
-    struct buf params = { 0 };
-
-    if (e->kind == CLIENT_EVENT_ARMED || e->kind == CLIENT_EVENT_LAGGED) {
-        pack_str(&params, path_of(g));
-        ask(g,
-            &(struct client_request){
-                .method = METHOD_STAT, .args_count = 1, .done = on_stat },
-            &params);
-    } else if (e->kind == CLIENT_EVENT_CREATED || e->kind == CLIENT_EVENT_DELETED) {
-        report(g, ERR_NO_NODE);
-    } else if (e->kind == CLIENT_EVENT_ENDED) {
-        g->watch = 0;
-        report(g, e->code);
-    }
-}
-
-/* --- with grant.watch --- */
 
 /* After ERR_NOT_ATTACHED the client attaches the session again, which repeats the check. */
 static void on_checked(void *ctx, int code, const char *message,
@@ -113,23 +68,18 @@ static void on_checked(void *ctx, int code, const char *message,
 static void arm(struct client_grant *g)
 {
     struct client_core *c = g->core;
-    const struct client_watch watch = {
-        .path = path_of(g), .data = true, .fn = on_event, .ctx = g
-    };
     struct buf params = { 0 };
 
-    if (!c->can_watch_grants) {
-        if (g->watch == 0) g->watch = client_core_watch(c, c->now_ms, &watch);
-        return;
-    }
-    cancel_all(g);
     pack_uint(&params, c->session);
     pack_str(&params, path_of(g));
     pack_uint(&params, g->token);
-    ask(g,
-        &(struct client_request){
-            .method = METHOD_GRANT_WATCH, .args_count = 3, .done = on_checked },
-        &params);
+    g->check = client_core_request(c, c->now_ms,
+                                   &(struct client_request){ .method = METHOD_GRANT_WATCH,
+                                                             .params = buf_bytes(&params),
+                                                             .args_count = 3,
+                                                             .done = on_checked,
+                                                             .ctx = g });
+    buf_fini(&params);
 }
 
 void grants_connection_ready(struct client_core *c)
@@ -138,7 +88,7 @@ void grants_connection_ready(struct client_core *c)
     {
         struct client_grant *g = CONTAINER_OF(at, struct client_grant, member);
 
-        if (g->watch == 0) cancel_all(g); /* this server may not know grant.watch */
+        cancel_check(g);
         if (session_lives(c)) arm(g);
     }
 }

@@ -66,15 +66,16 @@ static int response_take(struct client_core *c, uint64_t now_ms,
     return 0;
 }
 
-void members_came(struct client_core *c, const msgpack_object *map)
+void members_came(struct client_core *c, const msgpack_object *list)
 {
     struct learnt members = { .count = 0 };
 
-    if (c->members == NULL || map == NULL || map->type != MSGPACK_OBJECT_MAP) return;
-    for (uint32_t i = 0; i < map->via.map.size; i++) {
-        const msgpack_object_kv *at = &map->via.map.ptr[i];
+    if (c->members == NULL || list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
+    for (uint32_t i = 0; i < list->via.array.size; i++) {
+        const msgpack_object *member = &list->via.array.ptr[i];
 
-        learnt_add(&members, rpc_uint(&at->key, 0), rpc_bytes(&at->val));
+        learnt_add(&members, rpc_uint(rpc_member(member, "id"), 0),
+                   rpc_bytes(rpc_member(member, "client")));
     }
     c->members(c->members_ctx, &members);
 }

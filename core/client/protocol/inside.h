@@ -157,7 +157,7 @@ struct auxiliary {
     struct client_core *helper, *main; /* at most one of them is set */
     uint64_t began_ms;                 /* of the helper */
     uint64_t needed_until_ms;
-    bool refused;          /* by this connection's server, which is too old */
+    bool refused;          /* by this connection's server */
     uint64_t refused_ms;
     uint64_t bytes_in;     /* since the last renewal was sent */
     uint64_t bytes_asked;  /* of the requests that were sent and are not answered */
@@ -179,7 +179,6 @@ struct client_core {
     bool greeted;             /* a server of the cluster has answered */
     uint64_t founding, recoveries; /* of the newest state that was met: see judge_lineage() */
     const char *objection; /* why a server was rejected since the last accepted hello; or NULL */
-    bool can_ack, can_abandon, can_watch_grants; /* features of this connection's server */
     bool server_is_ready, may_have_nearer;       /* see struct client_server */
     uint64_t now_ms;           /* of the newest input or tick */
     size_t message_bytes;      /* of the message that is being handled */
@@ -212,6 +211,8 @@ struct client_core {
     void *members_ctx;
     client_retry_fn on_retry;
     void *retry_ctx;
+    client_late_fn on_late_result;
+    void *late_ctx;
 
     /* Callers' requests: the session's writes by seq, those without one last; the rest. */
     struct list writes, others;
@@ -305,7 +306,7 @@ void requests_cancel_again(struct client_core *c, uint64_t now_ms);
 
 /* --- input.c --- */
 void zxid_see(struct client_core *c, uint64_t zxid); /* all events up to it have come */
-void members_came(struct client_core *c, const msgpack_object *map);
+void members_came(struct client_core *c, const msgpack_object *list);
 
 /* --- watches.c --- */
 struct kept_watch *watch_find(const struct client_core *c, uint64_t handle);

@@ -102,9 +102,11 @@ static void request_end(struct client_core *c, struct kept_request *r, int code,
 {
     const client_done_fn done = r->done;
     void *const ctx = r->ctx;
+    const bool is_late = done == NULL && code == 0 && r->method == METHOD_CALL && r->seq != 0;
 
     request_free(c, r);
     if (done != NULL) done(ctx, code, message, result);
+    if (is_late && c->on_late_result != NULL) c->on_late_result(c->late_ctx, result);
 }
 
 /* A write that is about to end without having been sent, or with its session, stays in the list
@@ -130,28 +132,12 @@ static void put_member(struct buf *b, const char *name, uint64_t v)
     pack_uint(b, v);
 }
 
-/* A server without the option `abandon` uses up the seq when a guard fails. No transaction has
- * created the root, so no token matches it. */
-static void put_abandon(const struct client_core *c, struct buf *b)
-{
-    pack_cstr(b, c->can_abandon ? "abandon" : "guard");
-    if (c->can_abandon) {
-        pack_bool(b, true);
-        return;
-    }
-    pack_array(b, 1);
-    pack_array(b, 2);
-    pack_cstr(b, "/");
-    pack_uint(b, INT64_MAX);
-}
-
 static void request_send(struct client_core *c, uint64_t now_ms, struct kept_request *r)
 {
     const bool of_session = is_of_session(c, r);
-    const bool with_own = r->abandoned == 0 || c->can_abandon; /* they may have a guard, too */
     const bool waits = r->wait_until_ms != NEVER;
     const uint32_t options =
-        (with_own ? r->options_count : 0) + waits + (of_session ? 3 : 0) + (r->abandoned != 0);
+        r->options_count + waits + (of_session ? 3 : 0) + (r->abandoned != 0);
 
     core_asked(c, now_ms);
     if (of_session && r->seq == 0) r->seq = c->seq_next++;
@@ -159,7 +145,7 @@ static void request_send(struct client_core *c, uint64_t now_ms, struct kept_req
     pack_array(&c->out, r->args_count + (options > 0));
     buf_put(&c->out, r->packed, r->args_len);
     if (options > 0) pack_map(&c->out, options);
-    if (with_own) buf_put(&c->out, r->packed + r->args_len, r->options_len);
+    buf_put(&c->out, r->packed + r->args_len, r->options_len);
     if (waits) {
         put_member(&c->out, "timeout_ms", r->wait_until_ms > now_ms ? r->wait_until_ms - now_ms : 1);
     }
@@ -170,7 +156,10 @@ static void request_send(struct client_core *c, uint64_t now_ms, struct kept_req
         put_member(&c->out, "ack", ack_now(c));
         acks_sent(c, ack_now(c));
     }
-    if (r->abandoned != 0) put_abandon(c, &c->out);
+    if (r->abandoned != 0) {
+        pack_cstr(&c->out, "abandon");
+        pack_bool(&c->out, true);
+    }
     r->sent = true;
     r->sent_ms = now_ms;
     r->sends++;
@@ -565,13 +554,19 @@ void client_core_on_retry(struct client_core *c, client_retry_fn fn, void *ctx)
     c->retry_ctx = ctx;
 }
 
+void client_core_on_late_result(struct client_core *c, client_late_fn fn, void *ctx)
+{
+    c->on_late_result = fn;
+    c->late_ctx = ctx;
+}
+
 /* Whether the write, which was just rejected and is due for a retry, should end instead. */
 static bool should_abandon(const struct client_core *c, uint64_t now_ms,
                            const struct kept_request *r, int code)
 {
     const uint64_t rejected_for_ms = now_ms - r->rejected_ms;
 
-    if (!c->can_abandon || r->abandoned != 0 || r->on_rejected == CLIENT_RETRY_ALWAYS) return false;
+    if (r->abandoned != 0 || r->on_rejected == CLIENT_RETRY_ALWAYS) return false;
     if (r->method == METHOD_USER_ADD || r->method == METHOD_USER_REMOVE) return false;
     if (c->end.persistent || r->withdrawn) return true;
     if (r->on_rejected == CLIENT_RETRY_UNLESS_PERSISTENT) return false;
@@ -651,7 +646,7 @@ void request_answered(struct client_core *c, uint64_t now_ms, struct kept_reques
     }
     core_was_served(c);
     if (of_session) acks_result_came(c, now_ms, r->seq);
-    if (r->abandoned != 0 && (code == ERR_CANCELLED || code == ERR_GUARD_FAILED)) {
+    if (r->abandoned != 0 && code == ERR_CANCELLED) {
         abandoned_end(c, r);
         return;
     }

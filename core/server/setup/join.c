@@ -150,12 +150,12 @@ static enum presence presence_of(const msgpack_object *status, uint32_t id)
 {
     const msgpack_object *members = rpc_member(status, "members");
 
-    if (members == NULL || members->type != MSGPACK_OBJECT_MAP) return NOT_KNOWN;
-    for (uint32_t i = 0; i < members->via.map.size; i++) {
-        const msgpack_object_kv *kv = &members->via.map.ptr[i];
-        const msgpack_object *answers = rpc_member(&kv->val, "answers");
+    if (members == NULL || members->type != MSGPACK_OBJECT_ARRAY) return NOT_KNOWN;
+    for (uint32_t i = 0; i < members->via.array.size; i++) {
+        const msgpack_object *member = &members->via.array.ptr[i];
+        const msgpack_object *answers = rpc_member(member, "answers");
 
-        if (rpc_uint(&kv->key, 0) == id && answers != NULL)
+        if (rpc_uint(rpc_member(member, "id"), 0) == id && answers != NULL)
             return answers->via.boolean ? THERE : GONE;
     }
     return NOT_KNOWN;

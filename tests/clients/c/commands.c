@@ -416,6 +416,29 @@ static int claim_with_lease(struct command *m, struct grant *g, unsigned flags, 
     return 0;
 }
 
+static int acquire_any(struct command *m, struct grant *g)
+{
+    const msgpack_object options = m->args[2];
+    const tl_acquire_options how = { .size = sizeof how,
+                                     .wait_ms = wait_of(member_of(options, "wait_ms")),
+                                     .flags = option(options, "try") * TL_TRY,
+                                     .release = text_of(m, member_of(options, "release")) };
+    msgpack_sbuffer args = { 0 };
+    void *value = NULL;
+
+    msgpack_pack_object(&(msgpack_packer){ &args, msgpack_sbuffer_write },
+                        member_of(options, "args"));
+    const int code = tl_acquire(client, text(m, 0), args.data, args.size, &how, &g->lock,
+                                &value, &g->result_len);
+
+    if (code == 0 && g->result_len > sizeof g->result) abort();
+    if (code == 0) memcpy(g->result, value, g->result_len);
+    g->release = tl_release;
+    tl_free(value);
+    msgpack_sbuffer_destroy(&args);
+    return code;
+}
+
 static int acquire(struct command *m, struct grant *g, char **item, size_t *len)
 {
     const msgpack_object options = m->args[2];
@@ -424,6 +447,7 @@ static int acquire(struct command *m, struct grant *g, char **item, size_t *len)
     const unsigned flags =
         option(options, "try") * TL_TRY | option(options, "reentrant") * TL_REENTRANT;
 
+    if (strchr(kind, '.') != NULL) return acquire_any(m, g);
     if (strcmp(kind, "locks") == 0 || option(options, "max_hold_ms") != 0)
         return acquire_all(m, g);
     if (strcmp(kind, "lock") == 0) {
@@ -494,6 +518,16 @@ static int run_done(struct command *m)
 
     g->released = true;
     return tl_queue_done(client, &g->lock);
+}
+
+static int run_field(struct command *m)
+{
+    const struct grant *g = grant_find(text(m, 0));
+    int64_t number = 0;
+
+    return tl_value_number(g->result, g->result_len, text(m, 1), &number)
+               ? put_number(m, 0, number)
+               : 0;
 }
 
 static int run_item(struct command *m)
@@ -723,6 +757,7 @@ static const struct {
     COMMAND(stop),
     COMMAND(put_recipes),
     COMMAND(item),
+    COMMAND(field),
     COMMAND(extend),
     COMMAND(retry),
     COMMAND(heartbeat),

@@ -83,6 +83,8 @@ struct grant {
     size_t count;
     char id[64]; /* of a claim's item */
     uint64_t attempts;
+    char result[1024]; /* of tl_acquire() */
+    size_t result_len;
     tl_lock_watcher *watcher;
     int (*release)(tl_client *c, const tl_lock *lock);
     atomic_bool released;

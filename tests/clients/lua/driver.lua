@@ -13,7 +13,7 @@ local scopes <const>, commands <const> = {}, {}
 local tasks = 0
 
 local function must(value, err, ...)
-  if value == nil and err then error(err, 0) end
+  if not value and err then error(err, 0) end
   return value, err, ...
 end
 
@@ -226,7 +226,12 @@ local ACQUIRE <const> = {
 function commands.acquire(scope, kind, path, options)
   local key <const> = options.as or path
   options.as, options.scope = nil, scope
-  local grant <const>, err <const> = ACQUIRE[kind](path, options)
+  local function acquire_any()
+    local args <const> = options.args
+    options.args = nil
+    return c:acquire(kind, args, options)
+  end
+  local grant <const>, err <const> = (ACQUIRE[kind] or acquire_any)(path, options)
   if options.try and err and err.code == "refused" and not err.details then return nil end
   must(grant, err)
   return keep(key, grant, kind == "claim" and grant.value)
@@ -252,6 +257,10 @@ end
 
 function commands.done(scope, key)
   must(grants[key]:done { scope = scope })
+end
+
+function commands.field(_, key, name)
+  return grants[key].result[name]
 end
 
 function commands.item(_, key)

@@ -125,26 +125,12 @@ int say_error(const struct heard *h, int code)
     return say(&b);
 }
 
-bool has_features;
-
-static void put_features(struct buf *b)
-{
-    pack_cstr(b, "features");
-#define F(name, meaning) +1
-    pack_array(b, 0 FEATURES(F));
-#undef F
-#define F(name, meaning) pack_cstr(b, name);
-    FEATURES(F)
-#undef F
-}
-
 int say_hello(uint64_t proto)
 {
     struct buf b = { 0 };
 
     rpc_response_begin(&b, newest(METHOD_HELLO)->msgid);
-    pack_map(&b, 2u + has_features);
-    if (has_features) put_features(&b);
+    pack_map(&b, 2);
     pack_cstr(&b, "proto");
     pack_uint(&b, proto);
     pack_cstr(&b, "cluster");
@@ -171,7 +157,7 @@ void connect_again(void)
 {
     heard_count = 0;
     client_core_connected(core, now);
-    say_hello(RPC_PROTO);
+    say_hello(CLIENT_PROTO);
 }
 
 void reconnect(void)

@@ -11,7 +11,6 @@ enum { SESSION = 77, TIMEOUT_MS = 9000, HEARD_MAX = 4096 };
 
 extern struct client_core *core;
 extern uint64_t now;
-extern bool has_features; /* the server lists those of this release in its hello */
 
 /* One request as the server sees it. */
 struct heard {

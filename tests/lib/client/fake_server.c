@@ -7,6 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "core/client/protocol/core.h"
+
 static int listener;
 static pthread_t thread;
 static fake_answer_fn answer_with;
@@ -106,7 +108,7 @@ void fake_put_hello(struct buf *b)
 {
     pack_map(b, 2);
     pack_cstr(b, "proto");
-    pack_uint(b, RPC_PROTO);
+    pack_uint(b, CLIENT_PROTO);
     pack_cstr(b, "cluster");
     pack_cstr(b, "main");
 }

@@ -187,6 +187,14 @@ static void tell_event(struct buf *b, struct bytes kind)
         pack_uint(b, objects_watch_number);
         return;
     }
+    if (bytes_equal(kind, bytes_str("deleted"))) {
+        rpc_notification_begin(b, "ephemeral_deleted");
+        pack_array(b, 4);
+        pack_uint(b, 77); /* the session of fake_put_session() */
+        pack_cstr(b, "/e/leader");
+        pack_uint(b, TOKEN);
+        pack_bool(b, false);
+    }
     rpc_notification_begin(b, "events");
     pack_array(b, 2);
     pack_uint(b, ++objects_zxid);
@@ -208,6 +216,11 @@ static bool answer(const struct rpc_message *m, struct buf *b)
         answer_watch(m, b);
     } else if (m->method == METHOD_GET || m->method == METHOD_STAT) {
         answer_node(m, b);
+    } else if (m->method == METHOD_GRANT_WATCH) {
+        rpc_response_begin(b, m->msgid);
+        pack_map(b, 1);
+        pack_cstr(b, "held");
+        pack_bool(b, objects_token_seen == TOKEN);
     } else if (m->method == METHOD_CALL_CANCEL) {
         rpc_error(b, campaign_msgid, ERR_CANCELLED, NULL);
         rpc_response_begin(b, m->msgid);

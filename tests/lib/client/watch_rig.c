@@ -117,7 +117,7 @@ void rig_say_zxid(uint32_t msgid, uint64_t zxid)
     pack_cstr(&b, "zxid");
     pack_uint(&b, zxid);
     pack_cstr(&b, "proto");
-    pack_uint(&b, 1);
+    pack_uint(&b, CLIENT_PROTO);
     IS(rig_say(&b), 0);
 }
 

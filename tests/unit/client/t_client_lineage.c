@@ -16,7 +16,7 @@ static int greet(uint64_t founding, uint64_t recoveries)
     rpc_response_begin(&b, newest(METHOD_HELLO)->msgid);
     pack_map(&b, 4);
     pack_cstr(&b, "proto");
-    pack_uint(&b, RPC_PROTO);
+    pack_uint(&b, CLIENT_PROTO);
     pack_cstr(&b, "cluster");
     pack_cstr(&b, "main");
     pack_cstr(&b, "founding");

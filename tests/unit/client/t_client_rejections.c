@@ -6,7 +6,6 @@
 
 static void begin(void)
 {
-    has_features = true;
     open_core(TIMEOUT_MS);
 }
 

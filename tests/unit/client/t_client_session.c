@@ -162,7 +162,7 @@ static void another_protocol_ends_everything(void)
     core = client_core_new(&config);
     heard_count = 0;
     client_core_connected(core, now);
-    IS(say_hello(2), ERR_BAD_PROTOCOL);
+    IS(say_hello(CLIENT_PROTO + 1), ERR_BAD_PROTOCOL);
     IS(client_core_ready(core), ERR_BAD_PROTOCOL);
     close_core();
 }
@@ -243,13 +243,17 @@ static void note_members(void *ctx, const struct learnt *members)
 
 static void put_members(struct buf *b)
 {
-    pack_map(b, 3);
-    pack_uint(b, 1);
-    pack_cstr(b, "10.0.0.1:7400");
-    pack_uint(b, 2);
-    pack_cstr(b, "");
-    pack_cstr(b, "three"); /* no id: of a later version, or a mistake */
-    pack_nil(b);
+    static const char *const clients[] = { "10.0.0.1:7400", "" };
+
+    pack_array(b, 3);
+    for (unsigned i = 0; i < 2; i++) {
+        pack_map(b, 2);
+        pack_cstr(b, "id");
+        pack_uint(b, i + 1);
+        pack_cstr(b, "client");
+        pack_cstr(b, clients[i]);
+    }
+    pack_cstr(b, "three"); /* no member: of a later version, or a mistake */
 }
 
 static void check_told(int times)
@@ -275,7 +279,7 @@ static void members_are_told_from_hello_and_from_notifications(void)
     rpc_response_begin(&b, newest(METHOD_HELLO)->msgid);
     pack_map(&b, 2);
     pack_cstr(&b, "proto");
-    pack_uint(&b, RPC_PROTO);
+    pack_uint(&b, CLIENT_PROTO);
     pack_cstr(&b, "members");
     put_members(&b);
     IS(say(&b), 0);
