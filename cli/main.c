@@ -73,8 +73,8 @@ static const struct command commands[] = {
     { TOPIC_COORDINATION, "lock", "PATH ... -- COMMAND ...",
       "run a command while holding a lock", LOCK_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(HOLDERS) | FLAG_BIT(SHARED) |
-      FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | FLAG_BIT(MAX_HOLD) | HOLD_FLAGS,
-      1, OPTIONS_WORDS_MAX, true, command_lock },
+      FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | FLAG_BIT(MAX_HOLD) | FLAG_BIT(CALL) | HOLD_FLAGS,
+      0, OPTIONS_WORDS_MAX, true, command_lock },
     { TOPIC_COORDINATION, "elect", "PATH -- COMMAND ...",
       "run a command as the leader of an election", ELECT_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(CANDIDATE) | FLAG_BIT(OBSERVE) |
@@ -121,8 +121,8 @@ static const struct command commands[] = {
     { TOPIC_RECIPES, "recipe show", "NAME [ZXID]", "print the source of a recipe",
       "Prints the current version. For an older version, pass its ZXID from\n"
       "`tidelock recipe history`. The source of a built-in recipe comes from this tidelock\n"
-      "binary, unless a stored recipe overrides it.",
-      0, 1, 2, false, command_recipe_show },
+      "binary, unless a stored recipe overrides it. It needs no server and no permission.",
+      FLAG_BIT(BUILT_IN), 1, 2, false, command_recipe_show },
     { TOPIC_RECIPES, "recipe test", "FILE|DIR [TESTS]",
       "run a recipe's tests in memory, without a server", RECIPE_TEST_HELP, FLAG_BIT(SEED) |
       FLAG_BIT(ONLY), 1, 2, false, command_recipe_test },

@@ -79,10 +79,6 @@ static bool ask_server(const struct server *server, struct broadcast *b)
     remote_open_one(&remote, server, ASK_MS);
     int code = ask_page(&remote, b, &page);
 
-    if (b->optional && (code == ERR_BAD_OPTION || code == ERR_BAD_PARAMS)) {
-        b->optional = false; /* servers before 0.3.0 do not have this option */
-        code = ask_page(&remote, b, &page);
-    }
     while (code == 0 && page.next != 0) code = ask_page(&remote, b, &page);
     if (code != 0 && (b->code == 0 || b->code == ERR_UNREACHABLE)) {
         b->code = code;

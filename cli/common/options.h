@@ -40,6 +40,8 @@
     X(WAIT, "wait", "MS", NUMBER, 0, UINT32_MAX, "maximum time to wait (default: no limit)") \
     X(HOLDERS, "limit", "N", NUMBER, 1, INT64_MAX,                                          \
       "allow N holders at a time (a semaphore)")                                            \
+    X(CALL, "call", "RECIPE.FUNCTION", TEXT, 0, 0,                                          \
+      "hold the grant of this recipe function; pass its JSON arguments instead of PATH")    \
     X(SHARED, "shared", NULL, SWITCH, 0, 0,                                                 \
       "share the lock with other --shared holders (a read lock)")                           \
     X(EXCLUSIVE, "exclusive", NULL, SWITCH, 0, 0,                                           \
@@ -173,6 +175,8 @@
     X(UNTESTED, "untested", NULL, SWITCH, 0, 0,                                             \
       "store the recipe even if `recipe check` or the recipe's tests fail")\
     X(SHIPPED, "shipped", NULL, SWITCH, 0, 0, "allow overriding a built-in recipe")         \
+    X(BUILT_IN, "built-in", NULL, SWITCH, 0, 0,                                             \
+      "print the built-in recipe, without asking a server")                                 \
     X(COMPATIBLE, "compatible", NULL, SWITCH, 0, 0,                                         \
       "fail, rather than warn, if the new version can break existing callers")                            \
     X(MARKDOWN, "markdown", NULL, SWITCH, 0, 0, "print Markdown instead of plain text")     \

@@ -175,7 +175,7 @@ static bool put_refusal(struct buf *text, const msgpack_object *value)
     const struct bytes code = rpc_bytes(rpc_member(value, "code"));
     bool more = false;
 
-    if (code.len == 0 || rpc_member(value, "details") != NULL) return false;
+    if (code.len == 0) return false;
     if (bytes_equal(code, BYTES_LIT("bad_argument"))) return true;
     for (uint32_t i = 0; i < value->via.map.size; i++) {
         const msgpack_object_kv *member = &value->via.map.ptr[i];

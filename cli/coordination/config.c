@@ -240,7 +240,7 @@ static int list_page(struct config_listing *l, struct remote *remote)
     return ask_send_once(&a, remote, put_page, l);
 }
 
-/* By config.versions, whole: from servers of release 0.1.0, and when a value that was written past
+/* By config.versions, whole: when a value that was written past
  * the recipe has to become a version first. */
 static int list_at_once(const struct options *o)
 {
@@ -263,7 +263,7 @@ int command_config_versions(const struct options *o)
     end_versions(&l.p);
     if (code == 0) {
         status = report_write(o->command, buf_bytes(&text));
-    } else if (code == ERR_NO_FUNCTION || code == ERR_READ_ONLY) {
+    } else if (code == ERR_READ_ONLY) {
         status = list_at_once(o);
     } else {
         status = ask_fail(o, code, remote.message);

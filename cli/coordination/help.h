@@ -27,10 +27,10 @@
     "    tidelock reports them, and keeps the lock until they exit, as long as it can\n"    \
     "    reach the servers.\n"                                                              \
     "\n"                                                                                    \
-    "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n"      \
-    "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n"   \
-    "suppresses the message. If no server is up, tidelock waits for one during --wait,\n"   \
-    "or else during --timeout. --timeout does not limit the wait for the lock.\n"           \
+    "--wait MS limits the wait for the lock, and --wait 0 does not wait. Without --wait,\n" \
+    "an explicit --timeout limits it. If another client still holds the lock, the exit\n"   \
+    "status is 5 (or --conflict-status); --quiet suppresses the message. If no server is\n" \
+    "up, tidelock waits for one during --wait, or else during --timeout.\n"                 \
     "\n"                                                                                    \
     "All clients that lock the same PATH must use the same kind of lock:\n"                 \
     "  plain lock       one holder (the default)\n"                                         \
@@ -46,6 +46,10 @@
     "revoke the lock after MS plus a quarter of --session-timeout. Other clients can\n"     \
     "acquire it when --delay has also passed.\n"                                            \
     "\n"                                                                                    \
+    "--call holds the grant of any recipe function that declares one. TIDELOCK_LOCK_RESULT\n"\
+    "is the function's result as JSON, and TIDELOCK_LOCK_PATHS lists the holder nodes:\n"   \
+    "  tidelock lock --call mylock.acquire '{\"path\": \"/a\"}' -- ./job\n"                 \
+    "\n"                                                                                    \
     "Example of a write that succeeds only while the lock is held:\n"                       \
     "  tidelock lock /locks/report -- tidelock create /report done"
 
@@ -57,9 +61,9 @@
     "The command gets the environment variables TIDELOCK_ELECTION_PATH,\n"                  \
     "TIDELOCK_ELECTION_TOKEN and TIDELOCK_SERVERS.\n"                                       \
     "\n"                                                                                    \
-    "--wait MS limits the wait, and --wait 0 does not wait. If another client is still\n"   \
-    "the leader, the exit status is 5 (or --conflict-status). If the leadership is lost,\n" \
-    "the next candidate waits for --delay.\n"                                               \
+    "--wait MS (or else --timeout) limits the wait, and --wait 0 does not wait. If another\n"\
+    "client is still the leader, the exit status is 5 (or --conflict-status). If the\n"     \
+    "leadership is lost, the next candidate waits for --delay.\n"                           \
     "\n"                                                                                    \
     "--observe runs no command. It prints a line whenever the leader or its value\n"        \
     "changes, until interrupted:\n"                                                         \

@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/guards.h"
 #include "cli/common/interrupt.h"
+#include "cli/common/json.h"
 #include "cli/common/stderr_queue.h"
 #include "cli/common/report.h"
 #include "core/base/check.h"
@@ -20,6 +22,7 @@
 
 enum { GIVE_BACK_MS_MAX = 2000, LAST_WORDS_MS = 500, STOP_MS_DEFAULT = 20000 };
 enum { INTERRUPTED_MS_MAX = 5000 }; /* for a worker's command, which has had --stop-timeout */
+enum { VARIABLE_BYTES_MAX = 127 << 10 }; /* Linux allows 128 KiB, with the name */
 enum { HOLD_REFRESH_MS = 50 }; /* of the maximum hold time, which the command may lose to a wait */
 
 struct holding {
@@ -33,7 +36,9 @@ struct holding {
     uint64_t token;                 /* 0: not granted */
     struct buf paths;               /* of all its nodes, each as buf_put_bytes() */
     size_t paths_count;
-    struct client_grant *grants[HOLD_PATHS_MAX]; /* watch these nodes while the command runs */
+    bool lists_paths;               /* its result has `paths` */
+    struct buf release, result;     /* of a declared grant: a function's name, and JSON; both end with NUL */
+    bool is_no_grant;               /* the function has returned something else */
     int64_t remaining_ms; /* of the maximum hold time, counted from asked_ms; -1: no limit */
     uint64_t asked_ms;
     bool lost;                      /* according to the response to the release */
@@ -151,12 +156,25 @@ static void take_paths(struct holding *h, const msgpack_object *value)
 {
     const msgpack_object *list = rpc_member(value, "paths");
     const bool several = list != NULL && list->type == MSGPACK_OBJECT_ARRAY &&
-                         list->via.array.size <= HOLD_PATHS_MAX;
+                         list->via.array.size > 0;
 
+    h->lists_paths = several;
     h->paths_count = several ? list->via.array.size : 1;
     for (size_t i = 0; i < h->paths_count; i++) {
         buf_put_bytes(&h->paths, several ? rpc_bytes(&list->via.array.ptr[i]) : bytes_str(h->path));
     }
+}
+
+static void take_declared(struct holding *h, const msgpack_object *value)
+{
+    const struct bytes release = rpc_bytes(rpc_member(value, "release"));
+
+    if (value == NULL || value->type == MSGPACK_OBJECT_NIL) return;
+    h->is_no_grant = release.len == 0 || h->token == 0 || h->path[0] != '/';
+    buf_put_bytes_raw(&h->release, release);
+    buf_put_u8(&h->release, 0);
+    json_from_msgpack(&h->result, value);
+    buf_put_u8(&h->result, 0);
 }
 
 static void take_grant(void *ctx, const msgpack_object *result)
@@ -170,6 +188,7 @@ static void take_grant(void *ctx, const msgpack_object *result)
     snprintf(h->path, sizeof h->path, "%.*s", (int) path.len, (const char *) path.ptr);
     take_paths(h, value);
     take_remaining(h, result);
+    if (worker == NULL && h->kind->give_back == NULL) take_declared(h, value);
     if (worker != NULL && !worker->prepare(worker->ctx, value, &h->guardian)) h->work.is_unstarted = true;
 }
 
@@ -208,10 +227,12 @@ static int await_grant(struct holding *h, struct remote_question *q)
     return q->code;
 }
 
-/* --wait 0 is no time limit: kind->pack_take() tells the recipe not to wait. */
+/* --wait 0 is no time limit: kind->pack_take() tells the recipe not to wait. A worker waits for
+ * items whatever its --timeout is. */
 static int take(struct holding *h)
 {
-    const uint64_t wait_ms = options_number(h->o, FLAG_WAIT, 0);
+    const uint64_t timeout_ms = h->kind->worker == NULL ? options_number(h->o, FLAG_TIMEOUT, 0) : 0;
+    const uint64_t wait_ms = options_number(h->o, FLAG_WAIT, timeout_ms);
     struct remote_question q = { .fn = take_grant, .ctx = h };
     struct client_request request = { .method = METHOD_CALL,
                                       .args_count = 2,
@@ -226,11 +247,15 @@ static int take(struct holding *h)
     h->asked_ms = clock_now_ms();
     h->remote.patient_until_ms = h->asked_ms + options_number(h->o, FLAG_WAIT, h->o->timeout_ms);
     remote_begin(&h->remote, &q, &request,
-                 options_given(h->o, FLAG_WAIT) ? h->o->timeout_ms + wait_ms : 0);
+                 options_given(h->o, FLAG_WAIT) || wait_ms > 0 ? h->o->timeout_ms + wait_ms : 0);
     code = await_grant(h, &q);
     h->remote.patient_until_ms = 0;
     buf_fini(&params);
-    return code;
+    if (!h->is_no_grant) return code;
+    snprintf(h->remote.message, sizeof h->remote.message,
+             "%s does not declare a grant: add `grant = {}` to its entry in the recipe's `about` table",
+             h->kind->take);
+    return ERR_BAD_PARAMS;
 }
 
 /* The caller packs `more` further members. */
@@ -238,15 +263,25 @@ static void pack_grant(struct buf *params, const struct holding *h, uint32_t mor
 {
     struct reader paths = reader_of(buf_bytes(&h->paths));
 
-    pack_map(params, (h->paths_count > 1 ? 3 : 2) + more);
+    pack_map(params, (h->lists_paths ? 3 : 2) + more);
     pack_cstr(params, "path");
     pack_cstr(params, h->path);
     pack_cstr(params, "token");
     pack_uint(params, h->token);
-    if (h->paths_count <= 1) return;
+    if (!h->lists_paths) return;
     pack_cstr(params, "paths");
     pack_array(params, (uint32_t) h->paths_count);
     while (reader_left(&paths) > 0) pack_str(params, read_bytes(&paths, SIZE_MAX));
+}
+
+static void pack_remaining_function(struct buf *params, const struct hold_kind *kind)
+{
+    struct buf name = { 0 };
+
+    if (kind->remaining != NULL) buf_printf(&name, "%s", kind->remaining);
+    else buf_printf(&name, "%s._remaining", kind->take);
+    pack_str(params, buf_bytes(&name));
+    buf_fini(&name);
 }
 
 /* Gives the guardian the end of the maximum hold time. If the acquisition has waited, a second call
@@ -258,9 +293,11 @@ static int limit_hold(struct holding *h)
     struct buf params = { 0 };
     int code = 0;
 
-    if (h->remaining_ms < 0) return 0;
+    if (h->remaining_ms < 0 || h->kind->worker != NULL) return 0;
+    /* Unlike --max-hold, a recipe's own limit includes no time to stop the command. */
+    if (h->release.len > 0) guardian_shorten_margins(&h->guardian, (uint64_t) h->remaining_ms);
     if (clock_now_ms() - h->asked_ms > HOLD_REFRESH_MS) {
-        pack_cstr(&params, "lock.remaining");
+        pack_remaining_function(&params, h->kind);
         pack_grant(&params, h, 0);
         request.params = buf_bytes(&params);
         h->asked_ms = clock_now_ms();
@@ -276,7 +313,8 @@ static void take_release(void *ctx, const msgpack_object *result)
 {
     struct holding *h = ctx;
     const msgpack_object *value = rpc_member(result, "value");
-    const msgpack_object *outcome = rpc_member(value, h->outcome);
+    const bool is_flag = value != NULL && value->type == MSGPACK_OBJECT_BOOLEAN;
+    const msgpack_object *outcome = is_flag ? value : rpc_member(value, h->outcome);
 
     h->lost = outcome != NULL && !rpc_is_true(outcome);
 }
@@ -289,6 +327,7 @@ static struct hold_release choose_release(const struct holding *h)
                                   .was_interrupted = h->work.was_interrupted };
     struct hold_release release = { .function = h->kind->give_back, .outcome = h->kind->given_back };
 
+    if (h->release.len > 0) release.function = (const char *) h->release.ptr;
     if (worker != NULL) worker->choose_release(worker->ctx, &end, &release);
     return release;
 }
@@ -356,6 +395,27 @@ static bool set_guards(struct holding *h)
     return fits;
 }
 
+/* False: they do not fit into the environment. */
+static bool set_result(struct holding *h)
+{
+    struct reader paths = reader_of(buf_bytes(&h->paths));
+    struct buf lines = { 0 };
+
+    if (h->kind->variable_result == NULL) return true;
+    while (reader_left(&paths) > 0) {
+        buf_put_bytes_raw(&lines, read_bytes(&paths, SIZE_MAX));
+        buf_put_u8(&lines, '\n');
+    }
+    buf_put_u8(&lines, 0);
+    const bool fits =
+        h->result.len <= VARIABLE_BYTES_MAX &&
+        guardian_variable(&h->guardian, h->kind->variable_paths, (const char *) lines.ptr) &&
+        guardian_variable(&h->guardian, h->kind->variable_result, (const char *) h->result.ptr);
+
+    buf_fini(&lines);
+    return fits;
+}
+
 static bool set_variables(struct holding *h)
 {
     char token[32];
@@ -364,8 +424,12 @@ static bool set_variables(struct holding *h)
     CHECK(guardian_variable(&h->guardian, h->kind->variable_path, h->path));
     CHECK(guardian_variable(&h->guardian, h->kind->variable_token, token));
     set_servers(h);
-    if (set_guards(h)) return true;
-    stderr_queue_put(h->o->command, "too many nested locks: their paths exceed the environment's size");
+    if (!set_guards(h)) {
+        stderr_queue_put(h->o->command, "too many nested locks: their paths exceed the environment's size");
+        return false;
+    }
+    if (set_result(h)) return true;
+    stderr_queue_put(h->o->command, "the result of %s exceeds the environment's size", h->kind->take);
     return false;
 }
 
@@ -460,15 +524,18 @@ static int run_guarded(struct holding *h)
         give_back(h);
         return CLI_FAILED;
     }
+    struct client_grant **grants = mem_alloc(h->paths_count * sizeof *grants);
+
     tell_guardian(h);
     for (size_t i = 0; i < h->paths_count; i++) {
-        h->grants[i] = client_core_grant_watch(h->remote.connection.core, clock_now_ms(),
-                                               read_bytes(&paths, SIZE_MAX), h->token, on_grant_end, h);
+        grants[i] = client_core_grant_watch(h->remote.connection.core, clock_now_ms(),
+                                            read_bytes(&paths, SIZE_MAX), h->token, on_grant_end, h);
     }
     h->remote.connection.next_ms = 0; /* it is sent at once */
     guardian_run(&h->guardian);
     keep(h);
-    for (size_t i = 0; i < h->paths_count; i++) client_grant_free(h->grants[i]);
+    for (size_t i = 0; i < h->paths_count; i++) client_grant_free(grants[i]);
+    free(grants);
     if (!guardian_stopped(&h->guardian)) {
         if (!session_is_over(h)) give_back(h);
         h->interrupted = guardian_had_terminal(&h->guardian) &&
@@ -582,6 +649,8 @@ int hold_run(const struct options *o, const struct hold_kind *kind)
     }
     status = run_with_session(&h);
     buf_fini(&h.paths);
+    buf_fini(&h.release);
+    buf_fini(&h.result);
     close(h.signals);
     stderr_queue_flush(LAST_WORDS_MS);
     if (h.interrupted)

@@ -10,8 +10,6 @@
 #include "cli/exec/guardian.h"
 #include "core/rpc/rpc.h"
 
-enum { HOLD_PATHS_MAX = 64 }; /* nodes of one grant, as in lock.acquire_all */
-
 /* The call that ends a grant. It gets {path, token} and `arguments`, which are packed map members. */
 struct hold_release {
     const char *function;
@@ -43,11 +41,13 @@ struct hold_kind {
     const char *take; /* waits for the grant and answers {path, token}; nil: refused */
     /* Its arguments. With --wait 0 they say that it shall not wait. */
     void (*pack_take)(struct buf *params, const struct options *o);
-    const char *give_back; /* takes {path, token} */
+    const char *give_back; /* takes {path, token}; NULL: the function declares its grant */
+    const char *remaining; /* the same, for a time limit; NULL: TAKE._remaining */
     const char *given_back; /* the field of its result that is false after a loss */
     const char *name;      /* for messages: "the lock" */
     const char *meanwhile; /* "the lock stays taken" */
     const char *variable_path, *variable_token;
+    const char *variable_paths, *variable_result; /* NULL: the command does not get it */
     struct hold_worker *worker; /* if set, it replaces give_back and given_back */
 };
 

@@ -1,10 +1,11 @@
 /* lock.c -- `tidelock lock PATH -- command`: runs a command while holding a lock: one of a
  * single holder, a semaphore (--limit), or a read-write lock (--shared, --exclusive). Several
- * paths are plain locks that are acquired together. */
+ * paths are plain locks that are acquired together. With --call, it holds any declared grant. */
 #include <stdlib.h>
 
 #include "cli/commands.h"
 #include "cli/coordination/hold.h"
+#include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/exec/guardian.h"
 #include "core/base/check.h"
@@ -67,6 +68,7 @@ static void export_holder_nodes(const struct options *o)
     struct buf list = { 0 };
 
     unsetenv("TIDELOCK_LOCK_PATHS");
+    unsetenv("TIDELOCK_LOCK_RESULT");
     if (o->words_count == 1) return;
     for (size_t i = 0; i < o->words_count; i++) buf_printf(&list, "%s/holder\n", o->words[i]);
     buf_put_u8(&list, 0);
@@ -74,18 +76,87 @@ static void export_holder_nodes(const struct options *o)
     buf_fini(&list);
 }
 
-int command_lock(const struct options *o)
+static const struct hold_kind ANY_LOCK = {
+    .given_back = "released",
+    .name = "the lock",
+    .meanwhile = "the lock remains held",
+    .variable_path = "TIDELOCK_LOCK_PATH",
+    .variable_token = "TIDELOCK_LOCK_TOKEN",
+};
+
+/* --- a declared grant --- */
+
+/* With --wait 0, `try` replaces a member of that name. */
+static void pack_members(struct buf *params, msgpack_object_map map, bool try_only)
 {
-    struct hold_kind lock = {
-        .take = o->words_count > 1 ? "lock.acquire_all" : "lock.acquire",
-        .pack_take = pack_acquire,
-        .give_back = "lock.release",
-        .given_back = "released",
-        .name = "the lock",
-        .meanwhile = "the lock remains held",
-        .variable_path = "TIDELOCK_LOCK_PATH",
-        .variable_token = "TIDELOCK_LOCK_TOKEN",
-    };
+    struct buf members = { 0 };
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < map.size; i++) {
+        if (try_only && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("try"))) continue;
+        pack_object(&members, &map.ptr[i].key);
+        pack_object(&members, &map.ptr[i].val);
+        count++;
+    }
+    pack_map(params, count + try_only);
+    buf_put_bytes_raw(params, buf_bytes(&members));
+    buf_fini(&members);
+    if (!try_only) return;
+    pack_cstr(params, "try");
+    pack_bool(params, true);
+}
+
+/* Returns NULL, or what is wrong with the JSON. */
+static const char *try_pack_call(struct buf *params, const struct options *o)
+{
+    const char *why = NULL;
+    struct buf packed = { 0 };
+    msgpack_unpacked args;
+
+    msgpack_unpacked_init(&args);
+    if (json_to_msgpack(bytes_str(o->words_count > 0 ? o->words[0] : "{}"), &packed, &why)) {
+        (void) msgpack_unpack_next(&args, (const char *) packed.ptr, packed.len, NULL);
+        why = args.data.type == MSGPACK_OBJECT_MAP ? NULL : "it is another value";
+        if (why == NULL) pack_members(params, args.data.via.map, options_number(o, FLAG_WAIT, 1) == 0);
+    }
+    msgpack_unpacked_destroy(&args);
+    buf_fini(&packed);
+    return why;
+}
+
+static void pack_call(struct buf *params, const struct options *o)
+{
+    (void) try_pack_call(params, o); /* hold_declared() has checked it */
+}
+
+static int hold_declared(const struct options *o)
+{
+    struct hold_kind lock = ANY_LOCK;
+    struct buf unused = { 0 };
+    const char *why = o->words_count > 1 ? "there are several" : try_pack_call(&unused, o);
+
+    buf_fini(&unused);
+    if (!is_plain_lock(o) || options_given(o, FLAG_MAX_HOLD) || options_given(o, FLAG_DELAY)) {
+        return report_usage(o->command,
+                            "--call cannot be combined with --limit, --shared, --exclusive, "
+                            "--delay or --max-hold; pass the function's own arguments");
+    }
+    if (why != NULL) {
+        return report_usage(o->command,
+                            "--call takes one JSON object, such as '{\"path\": \"/x\"}': %s", why);
+    }
+    lock.take = o->text[FLAG_CALL];
+    lock.pack_take = pack_call;
+    lock.variable_paths = "TIDELOCK_LOCK_PATHS";
+    lock.variable_result = "TIDELOCK_LOCK_RESULT";
+    return hold_run(o, &lock);
+}
+
+/* --- the built-in locks --- */
+
+static int hold_built_in(const struct options *o)
+{
+    struct hold_kind lock = ANY_LOCK;
     const bool limit = options_given(o, FLAG_HOLDERS),
                shared = options_given(o, FLAG_SHARED);
     const bool exclusive = options_given(o, FLAG_EXCLUSIVE);
@@ -97,6 +168,10 @@ int command_lock(const struct options *o)
         return report_usage(o->command, "--limit, --shared and --exclusive cannot be "
                                         "combined with several PATHs or with --max-hold");
     }
+    lock.take = o->words_count > 1 ? "lock.acquire_all" : "lock.acquire";
+    lock.pack_take = pack_acquire;
+    lock.give_back = "lock.release";
+    lock.remaining = "lock.remaining";
     if (limit) {
         lock.take = "semaphore.acquire";
         lock.give_back = "semaphore.release";
@@ -106,4 +181,11 @@ int command_lock(const struct options *o)
     }
     export_holder_nodes(o);
     return hold_run(o, &lock);
+}
+
+int command_lock(const struct options *o)
+{
+    if (options_given(o, FLAG_CALL)) return hold_declared(o);
+    if (o->words_count > 0) return hold_built_in(o);
+    return report_usage(o->command, "an argument is missing; usage: tidelock lock PATH ... -- COMMAND ...");
 }

@@ -36,14 +36,12 @@ static bool has_quorum(void)
     return statuses.leader >= 0 && status_checks_tolerates(&statuses) >= 0;
 }
 
-/* True if the cluster is still bootstrapping: no responding server has joined it yet.
- * Servers of release 0.1.0 do not report this, and count as joined. */
+/* True if the cluster is still bootstrapping: no responding server has joined it yet. */
 static bool is_bootstrapping(void)
 {
     for (size_t i = 0; i < servers.count; i++) {
         if (probes[i].node == 0) continue;
-        if (statuses.at[i].node == 0 || statuses.at[i].joined || probes[i].level_newest < 2)
-            return false;
+        if (statuses.at[i].node == 0 || statuses.at[i].joined) return false;
     }
     return true;
 }

@@ -62,7 +62,7 @@ static int ask_page(struct fetching *f, const struct options *o, struct remote *
     return ask_send_once(&a, remote, on_page, f);
 }
 
-/* Returns the exit status. Servers before 0.3.0 can list attached sessions only. */
+/* Returns the exit status. */
 static int fetch_detached(struct fetching *f, const struct options *o)
 {
     struct remote remote;
@@ -78,8 +78,7 @@ static int fetch_detached(struct fetching *f, const struct options *o)
     if (f->needs_all) code = ask_plain(o, &remote, METHOD_MEMBER_LIST, NULL, NULL);
     for (bool more = true; code == 0 && more; more = f->next != 0)
         code = ask_page(f, o, &remote);
-    if (code != 0 && (code != ERR_BAD_OPTION || f->needs_all))
-        status = report_error(o->command, code, remote.message);
+    if (code != 0) status = report_error(o->command, code, remote.message);
     remote_close(&remote);
     return status;
 }

@@ -50,11 +50,11 @@ void guardian_null(int fd)
 }
 
 /* When the session is over the supervisor gets a moment to notice. */
-bool guardian_is_late(const struct guardian_shared *page, uint32_t lease_ms, uint64_t now_ms)
+bool guardian_is_late(const struct guardian_shared *page, uint64_t now_ms)
 {
-    if (lease_ms == 0 || page->first == 0 || page->killing) return false;
+    if (page->period_ms == 0 || page->first == 0 || page->killing) return false;
     if (page->over) return now_ms >= page->deadline_ms + OVER_MS;
-    return now_ms + lease_ms / 20 >= page->deadline_ms;
+    return now_ms + page->period_ms / 20 >= page->deadline_ms;
 }
 
 /* --- start --- */
@@ -101,6 +101,7 @@ int guardian_start(struct guardian *g, const struct guardian_config *config)
 
     *g = (struct guardian){ .config = *config, .page = page_new() };
     if (g->page == NULL) return ERR_IO;
+    g->page->period_ms = config->lease_ms;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, links) != 0) {
         return ERR_IO;
     }
@@ -141,6 +142,12 @@ void guardian_session(struct guardian *g, const struct client_session *session)
 void guardian_deadline(struct guardian *g, uint64_t deadline_ms)
 {
     if (!g->page->over) g->page->deadline_ms = guardian_limited(g->page, deadline_ms);
+}
+
+void guardian_shorten_margins(struct guardian *g, uint64_t period_ms)
+{
+    if (period_ms < SESSION_TIMEOUT_MIN_MS) period_ms = SESSION_TIMEOUT_MIN_MS;
+    if (period_ms < g->page->period_ms) g->page->period_ms = (uint32_t) period_ms;
 }
 
 void guardian_limit(struct guardian *g, uint64_t limit_ms)
@@ -241,7 +248,7 @@ bool guardian_ended(struct guardian *g, uint64_t now_ms)
     /* One more death, and nobody might be left to stop it. */
     if (g->standby == 0 && g->link >= 0) guardian_over(g);
     if ((g->standby == 0 && g->link < 0) ||
-        guardian_is_late(g->page, g->config.lease_ms, now_ms)) {
+        guardian_is_late(g->page, now_ms)) {
         g->page->stopped = true;
         g->page->ended = !guardian_kill_all(g->started);
         reap(g);
@@ -252,7 +259,7 @@ bool guardian_ended(struct guardian *g, uint64_t now_ms)
 uint64_t guardian_timeout_ms(const struct guardian *g)
 {
     if (g->link < 0) return GUARDIAN_POLL_MS;
-    return g->config.lease_ms > 0 ? g->config.lease_ms / 10 : 1000;
+    return g->page->period_ms > 0 ? g->page->period_ms / 10 : 1000;
 }
 
 int guardian_status(const struct guardian *g)

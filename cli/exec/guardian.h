@@ -78,6 +78,8 @@ void guardian_deadline(struct guardian *g, uint64_t deadline_ms);
 /* No later deadline is accepted from now on, because the grant has a maximum hold time. Call it
  * before guardian_run(). */
 void guardian_limit(struct guardian *g, uint64_t limit_ms);
+/* Stops the command as late as under a lease of `period_ms`, if that is the shorter one. */
+void guardian_shorten_margins(struct guardian *g, uint64_t period_ms);
 /* The lease is over: the command is stopped at once, or never starts. */
 void guardian_over(struct guardian *g);
 /* The same, because the grant's node was deleted while the session lives. */

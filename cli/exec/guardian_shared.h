@@ -18,9 +18,10 @@ enum {
 struct guardian_shared {
     /* Written by the holder, or by the standby after it takes over. */
     _Atomic uint64_t
-        deadline_ms;           /* The lease's deadline, or UINT64_MAX if there is none. */
-    _Atomic uint64_t limit_ms; /* The end of the maximum hold time, or UINT64_MAX. */
-    _Atomic bool over;         /* The session has ended, so the command must stop now. */
+        deadline_ms;            /* The lease's deadline, or UINT64_MAX if there is none. */
+    _Atomic uint64_t limit_ms;  /* The end of the maximum hold time, or UINT64_MAX. */
+    _Atomic uint32_t period_ms; /* The margins before the deadline are fractions of this. */
+    _Atomic bool over;          /* The session has ended, so the command must stop now. */
     _Atomic bool revoked;     /* The grant's node was deleted. This is set before `over`. */
     _Atomic uint64_t session; /* The session ID, or 0. This is set after `secret`. */
     size_t secret_len;
@@ -56,8 +57,7 @@ void guardian_null(int fd);
 /* Returns the earlier of `deadline_ms` and page->limit_ms. */
 uint64_t guardian_limited(const struct guardian_shared *page, uint64_t deadline_ms);
 /* True if the lease is about to end and the supervisor has not yet begun to send SIGKILL. */
-bool guardian_is_late(const struct guardian_shared *page, uint32_t lease_ms,
-                      uint64_t now_ms);
+bool guardian_is_late(const struct guardian_shared *page, uint64_t now_ms);
 
 struct guardian_ends {
     /* The supervisor's end of its link to the holder. The link closes when the holder dies. */

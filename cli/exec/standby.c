@@ -44,16 +44,16 @@ static int look_after_command(struct guardian_standby *s)
 
     reap(s);
     if (s->page->ended) return WAIT_MS_MAX;
-    if (s->page->supervisor == -1 || guardian_is_late(s->page, s->config->lease_ms, now)) {
+    if (s->page->supervisor == -1 || guardian_is_late(s->page, now)) {
         s->page->stopped = true;
         guardian_kill_all(0);
         reap(s);
         if (s->alone) s->page->ended = true;
         return GUARDIAN_POLL_MS;
     }
-    if (s->page->first == 0 || s->config->lease_ms == 0 || s->page->killing)
+    if (s->page->first == 0 || s->page->period_ms == 0 || s->page->killing)
         return WAIT_MS_MAX;
-    const uint64_t late = deadline - s->config->lease_ms / 20;
+    const uint64_t late = deadline - s->page->period_ms / 20;
     return late > now && late - now < WAIT_MS_MAX ? (int) (late - now) + 1 : WAIT_MS_MAX;
 }
 

@@ -158,7 +158,7 @@ static uint64_t stop_at_ms(const struct supervisor *s)
     if (s->page->over) return 0;
     return deadline == NEVER
                ? NEVER
-               : before(deadline, guardian_stop_margin_ms(s->config->lease_ms));
+               : before(deadline, guardian_stop_margin_ms(s->page->period_ms));
 }
 
 /* Starts the command, and then closes the supervisor's copies of standard input and output.
@@ -282,7 +282,7 @@ static void pass_signals_on(struct supervisor *s)
 static void stop(struct supervisor *s, const char *why)
 {
     const uint64_t last =
-        before(s->page->deadline_ms, guardian_kill_margin_ms(s->config->lease_ms));
+        before(s->page->deadline_ms, guardian_kill_margin_ms(s->page->period_ms));
 
     s->stopping = true;
     s->page->stopped = true;

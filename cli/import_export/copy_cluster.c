@@ -167,17 +167,6 @@ static void take_acls(void *ctx, const msgpack_object *result)
     }
 }
 
-/* Replaces the error message with upgrade advice if the server or its leader seems to run
- * release 0.2.0. That release rejects unknown operations with one of these two errors. */
-static int explain_old_server(struct copy_cluster *s, int code)
-{
-    if (code != ERR_BAD_PARAMS && code != ERR_BAD_MESSAGE) return code;
-    snprintf(s->remote.message, sizeof s->remote.message,
-             "servers of release 0.2.0 cannot copy versions and ACLs: upgrade all servers, "
-             "and run `tidelock upgrade finish`");
-    return code;
-}
-
 static int read_acls(struct copy_cluster *s, struct copy_node **nodes, size_t count)
 {
     struct acl_reading reading = { nodes, count };
@@ -187,7 +176,7 @@ static int read_acls(struct copy_cluster *s, struct copy_node **nodes, size_t co
     for (size_t i = 0; i < count; i++) begin_op(&a.params, "acl", nodes[i]->path, 0);
     int code = ask_send_once(&a, &s->remote, take_acls, &reading);
 
-    if (code != ERR_TOO_LARGE || count == 1) return explain_old_server(s, code);
+    if (code != ERR_TOO_LARGE || count == 1) return code;
     code = read_acls(s, nodes, count / 2);
     return code != 0 ? code : read_acls(s, nodes + count / 2, count - count / 2);
 }
@@ -279,7 +268,7 @@ static int send_changes(struct copy_cluster *s, const struct copy_change *change
         ops += (size_t) changes[i].data + !changes[i].placeholder;
     begin_multi(s, &a, ops);
     for (size_t i = 0; i < count; i++) put_change(&a.params, &changes[i]);
-    return explain_old_server(s, ask_send_once(&a, &s->remote, NULL, NULL));
+    return ask_send_once(&a, &s->remote, NULL, NULL);
 }
 
 /* Writes a node whose data is so large that nothing else fits in the same request. Three

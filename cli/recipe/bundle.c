@@ -22,7 +22,7 @@ static bool ends_with(const char *text, const char *end)
 {
     const size_t len = strlen(text), end_len = strlen(end);
 
-    return len > end_len && strcmp(text + len - end_len, end) == 0;
+    return len > end_len && strcasecmp(text + len - end_len, end) == 0;
 }
 
 static int is_recipe(const struct dirent *entry)
@@ -53,6 +53,12 @@ static int read_one(struct bundle *f, const char *file)
             "%s: a recipe name must start with a letter or _ and contain only "
             "letters, digits, _ and -",
             r->file);
+    }
+    for (size_t i = 0; i + 1 < f->count; i++) {
+        if (!bytes_equal(bytes_str(f->read[i].name), name)) continue;
+        return report_usage(f->o->command,
+                            "%s and %s are the same recipe; remove one of them",
+                            f->read[i].file, r->file);
     }
     snprintf(r->name, sizeof r->name, "%.*s", PRINTED(name));
     const int status = input_read(f->o, r->file, &r->source);
@@ -149,8 +155,7 @@ static int test_one(struct bundle *f, const struct bundle_recipe *r,
     char name[4096];
     int status;
 
-    snprintf(name, sizeof name, "%.*s_test.lua", (int) strlen(r->file) - 4, r->file);
-    if (access(name, F_OK) != 0) return 0;
+    if (!recipe_tests_name(r->file, name, sizeof name) || access(name, F_OK) != 0) return 0;
     status = input_read(f->o, name, &tests);
     const struct trial_tests what = { .recipe_name = bytes_str(r->name),
                                       .recipe = buf_bytes(&r->source),

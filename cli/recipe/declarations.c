@@ -52,69 +52,16 @@ static bool load_stored(struct stored_sources *s, struct bytes name, struct buf 
     return loads;
 }
 
-/* A server of release 0.2.0 lacks the query for declarations, and fails with a no_function
- * error that names the query. The source is then loaded here. With a newer server, no_function
- * means that `function` does not exist. */
 int declarations_ask(const struct options *o, struct remote *remote, struct bytes name,
                      struct bytes function, struct buf *about)
 {
-    struct stored_sources s = { .o = o, .remote = remote };
+    struct stored_sources s = { .o = o };
 
-    if (remote == NULL) return load_stored(&s, name, about) ? 0 : ERR_NO_RECIPE;
-    const int code = query_about(o, remote, name, function, about);
-
-    if (code != ERR_NO_FUNCTION || strstr(remote->message, SCRIPT_ABOUT) == NULL)
-        return code;
-    if (load_stored(&s, name, about)) return 0;
-    if (s.code != 0) return s.code;
-    snprintf(remote->message, sizeof remote->message, "the recipe %.*s fails to load",
-             PRINTED(name));
-    return ERR_SCRIPT_FAILED;
+    if (remote != NULL) return query_about(o, remote, name, function, about);
+    return load_stored(&s, name, about) ? 0 : ERR_NO_RECIPE;
 }
 
 /* --- before a put --- */
-
-static bool has_member(struct bytes about, const char *name)
-{
-    msgpack_unpacked map;
-
-    msgpack_unpacked_init(&map);
-    const bool found =
-        msgpack_unpack_next(&map, (const char *) about.ptr, about.len, NULL) > 0 &&
-        rpc_member(&map.data, name) != NULL;
-
-    msgpack_unpacked_destroy(&map);
-    return found;
-}
-
-static void on_status(void *ctx, const msgpack_object *result)
-{
-    *(uint64_t *) ctx = rpc_uint(rpc_member(result, "level"), 1);
-}
-
-static void warn_if_unchecked(const struct options *o, struct remote *remote,
-                              struct bytes name, struct bytes about)
-{
-    uint64_t level = LEVEL_OF_DECLARATIONS;
-
-    if (has_member(about, "_unmarked")) {
-        report_note(
-            o->command,
-            "warning: %.*s: the servers will not check the arguments of calls to this "
-            "recipe; to enable the checks, add `_declarations = 1` to the recipe's "
-            "`about` table",
-            PRINTED(name));
-    }
-    if (!has_member(about, "_declarations")) return;
-    (void) ask_plain(o, remote, METHOD_STATUS, on_status, &level);
-    if (level >= LEVEL_OF_DECLARATIONS) return;
-    report_note(
-        o->command,
-        "warning: %.*s: servers that run release 0.2 ignore the argument declarations of "
-        "this recipe. Keep validating the arguments with tx:check until you have run "
-        "`tidelock upgrade finish`",
-        PRINTED(name));
-}
 
 /* A library is found next to the file or, if it is not deployed together with it, in the cluster. */
 struct put_libraries {
@@ -193,7 +140,6 @@ int declarations_review(const struct options *o, struct remote *remote, const ch
     int status = 0;
 
     if (load_new(o, remote, file, &input, source, &about)) {
-        warn_if_unchecked(o, remote, name, input.about);
         /* --shipped already accepts that other clients rely on the recipe. */
         if (!options_given(o, FLAG_SHIPPED) || options_given(o, FLAG_COMPATIBLE)) {
             status = compare_with_stored(o, remote, &input);

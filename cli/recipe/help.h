@@ -114,15 +114,16 @@
     "It detects:\n"                                                                         \
     "  - waiting calls that are never woken\n"                                              \
     "  - script errors and violated invariants\n"                                           \
+    "  - a declared grant that has two holders, accepts a stale token or stays blocked\n"   \
     "  - leftover nodes\n"                                                                  \
     "  - work that never ends\n"                                                            \
     "\n"                                                                                    \
     "It prints the shortest failing sequence as a test, followed by the line coverage.\n"   \
     "\n"                                                                                    \
     "The explore() blocks in the test file TESTS define the steps. TESTS defaults to\n"     \
-    "NAME_test.lua, next to NAME.lua. If there is no explore() block, the command\n"        \
-    "generates steps from the recipe's functions. If you pass a directory, the command\n"   \
-    "loads all of its recipes and explores each of them.\n"                                 \
+    "NAME_test.lua, next to NAME.lua. The command also generates steps from the recipe's\n" \
+    "functions. If you pass a directory, the command loads all of its recipes and explores\n"\
+    "each of them.\n"                                                                       \
     "\n"                                                                                    \
     "The exit status is 1 if the command finds a failure, and 2 if an exploration is\n"     \
     "defined incorrectly."

@@ -2,6 +2,7 @@
  * servers. A recipe with data in the tree stands in for a shipped one of its name. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
@@ -42,8 +43,20 @@ struct bytes recipe_name_of_file(const char *file)
     const char *slash = strrchr(file, '/');
     struct bytes name = bytes_str(slash == NULL ? file : slash + 1);
 
-    if (name.len > 4 && memcmp(name.ptr + name.len - 4, ".lua", 4) == 0) name.len -= 4;
+    if (name.len > 4 && strcasecmp((const char *) name.ptr + name.len - 4, ".lua") == 0) name.len -= 4;
     return name;
+}
+
+void recipe_match_extension(char *file)
+{
+    static const char spellings[][4] = { "lua", "LUA", "Lua", "lUA", "LUa", "LuA", "lUa", "luA" };
+    char *extension = file + strlen(file) - 3;
+
+    for (size_t i = 0; i < sizeof spellings / sizeof spellings[0]; i++) {
+        memcpy(extension, spellings[i], 3);
+        if (access(file, F_OK) == 0) return;
+    }
+    memcpy(extension, spellings[0], 3);
 }
 
 bool recipe_is_selected(const struct options *o, struct bytes function)
@@ -313,6 +326,11 @@ int recipe_print_source(const struct options *o, uint64_t zxid, struct bytes sou
     return print_source(o, what, source);
 }
 
+static int print_shipped(const struct options *o, const struct recipe_shipped *s)
+{
+    return print_source(o, "\"shipped\":true", bytes_of(s->source, s->len));
+}
+
 static int show(const struct options *o, struct remote *remote, const char *path)
 {
     const struct recipe_shipped *s = recipe_find_shipped(bytes_str(o->words[0]));
@@ -322,9 +340,14 @@ static int show(const struct options *o, struct remote *remote, const char *path
     if (o->words_count > 1) return recipe_show_version(o, remote, path);
     const int code = fetch_node(o, remote, &n, "%s", path);
 
+    if (s != NULL && (code == ERR_UNREACHABLE || code == ERR_NOT_PERMITTED)) {
+        report_note(o->command, "%s, so this is the built-in source; the cluster may override it",
+                    code == ERR_UNREACHABLE ? "no server is reachable" : "you may not read stored recipes");
+        return print_shipped(o, s);
+    }
     if (code != 0 && code != ERR_NO_NODE) return ask_fail(o, code, remote->message);
     if (!n.has_data && s == NULL) return recipe_fail_missing(o, remote);
-    if (!n.has_data) return print_source(o, "\"shipped\":true", bytes_of(s->source, s->len));
+    if (!n.has_data) return print_shipped(o, s);
     snprintf(what, sizeof what, "\"version\":%llu", (unsigned long long) n.version);
     const int status = print_source(o, what, buf_bytes(&n.data));
 
@@ -376,7 +399,13 @@ int recipe_with(const struct options *o, uint32_t session_timeout_ms,
 
 int command_recipe_show(const struct options *o)
 {
-    return recipe_with(o, 0, show);
+    const struct recipe_shipped *s = recipe_find_shipped(bytes_str(o->words[0]));
+
+    if (!options_given(o, FLAG_BUILT_IN)) return recipe_with(o, 0, show);
+    if (o->words_count > 1) return report_usage(o->command, "a built-in recipe has no ZXID");
+    if (s != NULL) return print_shipped(o, s);
+    report_note(o->command, "%s is not a built-in recipe", o->words[0]);
+    return CLI_NOT_FOUND;
 }
 
 int command_recipe_rm(const struct options *o)

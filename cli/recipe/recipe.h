@@ -11,6 +11,9 @@ bool recipe_name_is_legal(struct bytes name);
 /* The file's base name without .lua. Borrowed. */
 struct bytes recipe_name_of_file(const char *file);
 
+/* `file` ends with .lua. If it exists only with capitals in that extension, this corrects it. */
+void recipe_match_extension(char *file);
+
 /* Whether the first word, RECIPE or RECIPE.FUNCTION, selects this function. Without that word,
  * every function is selected. */
 bool recipe_is_selected(const struct options *o, struct bytes function);

@@ -17,11 +17,13 @@
 bool recipe_tests_name(const char *file, char *out, size_t size)
 {
     const size_t len = strlen(file);
-    const bool is_lua = len > 4 && strcmp(file + len - 4, ".lua") == 0;
+    const bool is_lua = len > 4 && strcasecmp(file + len - 4, ".lua") == 0;
     const int written =
         snprintf(out, size, "%.*s_test.lua", (int) (is_lua ? len - 4 : len), file);
 
-    return written > 0 && (size_t) written < size;
+    if (written <= 0 || (size_t) written >= size) return false;
+    recipe_match_extension(out);
+    return true;
 }
 
 static bool has_line_starting_with(struct bytes source, struct bytes start)
@@ -40,7 +42,7 @@ int recipe_read_file(const struct options *o, const char *file, struct buf *sour
     const int status = input_read(o, file, source);
     const struct bytes text = buf_bytes(source);
 
-    if (status != 0 || len <= suffix_len || strcmp(file + len - suffix_len, suffix) != 0) return status;
+    if (status != 0 || len <= suffix_len || strcasecmp(file + len - suffix_len, suffix) != 0) return status;
     if (has_line_starting_with(text, BYTES_LIT("return")) ||
         !(has_line_starting_with(text, BYTES_LIT("test(")) || has_line_starting_with(text, BYTES_LIT("explore("))))
         return 0;

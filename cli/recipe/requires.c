@@ -31,6 +31,7 @@ static bool find(void *ctx, struct bytes name, struct bytes *source)
         if (i == LIBRARIES_MAX || !recipe_name_is_legal(name)) return false;
         snprintf(l->at[i].name, sizeof l->at[i].name, "%.*s", PRINTED(name));
         snprintf(path, sizeof path, "%.*s%s.lua", folder, l->file, l->at[i].name);
+        recipe_match_extension(path);
         if (!read_file(path, &l->at[i].source)) {
             buf_fini(&l->at[i].source);
             return false;

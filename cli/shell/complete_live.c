@@ -8,6 +8,7 @@
 #include "cli/shell/complete.h"
 #include "cli/shell/path.h"
 #include "cli/common/shipped.h"
+#include "cli/recipe/recipe.h"
 #include "core/base/utf8.h"
 #include "lua/host/host.h"
 #include "lua/tools/tools.h"
@@ -184,34 +185,6 @@ void complete_recipe(struct complete *c, const struct options *o, struct bytes g
     add_recipes(c, o, given, "");
 }
 
-static void on_source(void *ctx, const msgpack_object *result)
-{
-    buf_put_bytes_raw(ctx, field_bytes(result, "data"));
-}
-
-/* A stored source takes precedence over a built-in one. `r` is NULL if no server responds. */
-static void source_of(struct remote *r, const struct options *o, struct bytes name,
-                      struct buf *source)
-{
-    struct buf path = { 0 };
-    struct ask a;
-
-    if (r != NULL) {
-        buf_put_bytes_raw(&path, BYTES_LIT(RECIPES_DIRECTORY "/"));
-        buf_put_bytes_raw(&path, name);
-        ask_init_with(&a, o, METHOD_GET, false, buf_bytes(&path));
-        ask_level(&a);
-        (void) ask(r, &a, on_source, source);
-        buf_fini(&path);
-    }
-    for (const struct recipe_shipped *s = RECIPES_SHIPPED;
-         s->name != NULL && source->len == 0; s++) {
-        if (bytes_equal(name, bytes_str(s->name))) {
-            buf_put_bytes_raw(source, bytes_of(s->source, s->len));
-        }
-    }
-}
-
 static void on_about(void *ctx, const msgpack_object *result)
 {
     const msgpack_object *value = rpc_member(result, "value");
@@ -237,25 +210,19 @@ static bool query_about(struct remote *r, const struct options *o, struct bytes 
     return ask(r, &a, on_about, about);
 }
 
-/* Gets the description of a recipe or function from the server. If no server responds, or it
- * runs release 0.2.0, loads the recipe's source locally instead. */
+/* Gets the description of a recipe or function from the server, or else from a built-in source. */
 static bool find_about(const struct options *o, struct bytes recipe, struct bytes name,
                        struct buf *about)
 {
-    struct buf source = { 0 };
+    const struct recipe_shipped *s = recipe_find_shipped(recipe);
     struct remote r;
 
     if (remote_open(&r, o, 0) != 0) return false;
-    bool found = query_about(&r, o, name, about);
+    const bool found = query_about(&r, o, name, about);
 
-    if (!found) {
-        source_of(strstr(r.message, SCRIPT_ABOUT) != NULL ? &r : NULL, o, recipe, &source);
-        found = source.len > 0 && host_about(recipe, buf_bytes(&source),
-                                             (struct host_beside){ 0 }, about, NULL);
-    }
     remote_close(&r);
-    buf_fini(&source);
-    return found;
+    return found || (s != NULL && host_about(recipe, bytes_of(s->source, s->len),
+                                             (struct host_beside){ 0 }, about, NULL));
 }
 
 /* `name` is RECIPE for its functions, or RECIPE.FUNCTION for its arguments. */

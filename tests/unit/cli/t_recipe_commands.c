@@ -18,16 +18,12 @@
 
 static char directory[200];
 static const char *stored, *new_source; /* `stored` is the source of every recipe */
-static uint64_t level;
 
 /* A query of the declarations returns those of `stored`. */
 static void respond(const struct client_request *request, struct buf *result)
 {
     pack_map(result, 1);
-    if (request->method == METHOD_STATUS) {
-        pack_cstr(result, "level");
-        pack_uint(result, level);
-    } else if (request->method == METHOD_GET) {
+    if (request->method == METHOD_GET) {
         IS(request->args_count, 1);
         pack_cstr(result, "data");
         pack_bin(result, bytes_str(stored));
@@ -53,7 +49,6 @@ static void begin(void)
     fake.respond = respond;
     options.servers = "a:1";
     stored = DECLARED("");
-    level = 3;
     OK(scratch_make(directory, sizeof directory, "recipes") && chdir(directory) == 0);
 }
 
@@ -89,26 +84,6 @@ static int review(const char *source)
     return run(review_command, "r.lua", NULL);
 }
 
-static void declarations_get_a_warning_below_level_3_or_without_their_marker(void)
-{
-    begin();
-    for (level = 2; level <= 3; level++) {
-        IS(review(DECLARED("")), CLI_OK);
-        STR(fake.trace, "status 1000;query 1000;");
-        IS(strstr(fake.err, "upgrade finish") != NULL, level == 2);
-        LACKS(fake.err, "_declarations");
-    }
-    stored = "";
-    IS(review("return { f = function() end, about = { f = { args = {} } } }"), CLI_OK);
-    STR(fake.trace, "query 1000;");
-    HAS(fake.err, "_declarations = 1");
-    IS(review("return { f = function() end, about = { f = { args = 1 } } }"), CLI_OK);
-    STR(fake.err, "");
-    IS(review("return {"), CLI_OK);
-    STR(fake.trace, "");
-    end();
-}
-
 static void a_breaking_change_is_a_warning_unless_a_flag_says_otherwise(void)
 {
     for (int flags = 0; flags < 4; flags++) {
@@ -132,7 +107,7 @@ static void compatible_fails_if_the_stored_version_cannot_be_read(void)
 
     for (size_t i = 0; i < COUNT_OF(codes); i++) {
         begin();
-        fake.ask_codes[1] = codes[i];
+        fake.ask_codes[0] = codes[i];
         IS(review(DECLARED("y = 'path'")), CLI_OK);
         give_flag(FLAG_COMPATIBLE, NULL);
         IS(review(DECLARED("y = 'path'")), i == 2 ? CLI_NOT_PERMITTED : CLI_OK);
@@ -172,33 +147,6 @@ static void at_most_17_stored_sources_are_read_at_a_time(void)
 }
 
 /* --- documentation --- */
-
-static void a_server_of_release_0_2_gives_the_source_instead_of_the_declarations(void)
-{
-    static const struct {
-        const char *stored;
-        int code, status;
-        const char *text;
-    } cases[] = {
-        { DECLARED("old = 'path'"), 0, CLI_OK, "old" },
-        { "return {", 0, CLI_FAILED, "the recipe r fails to load" },
-        { "", ERR_NOT_PERMITTED, CLI_NOT_PERMITTED, "not_permitted" },
-    };
-
-    for (size_t i = 0; i < COUNT_OF(cases); i++) {
-        begin();
-        stored = cases[i].stored;
-        fake.ask_codes[0] = ERR_NO_FUNCTION;
-        fake.ask_codes[1] = cases[i].code;
-        OK(run(command_recipe_doc, "r.f", NULL) != CLI_OK);
-        STR(fake.trace, "open a:1;query 1000;close;");
-        fake.message = "r._about";
-        IS(run(command_recipe_doc, "r", NULL), cases[i].status);
-        STR(fake.trace, "open a:1;query 1000;get 1000;close;");
-        HAS(i == 0 ? fake.out : fake.err, cases[i].text);
-        end();
-    }
-}
 
 static void only_an_unreachable_cluster_is_replaced_by_the_built_in_recipe(void)
 {
@@ -362,12 +310,10 @@ static void the_check_for_migrations_takes_at_most_two_seconds(void)
 
 int main(void)
 {
-    TEST(declarations_get_a_warning_below_level_3_or_without_their_marker);
     TEST(a_breaking_change_is_a_warning_unless_a_flag_says_otherwise);
     TEST(compatible_fails_if_the_stored_version_cannot_be_read);
     TEST(a_library_is_taken_from_its_file_or_else_from_the_cluster);
     TEST(at_most_17_stored_sources_are_read_at_a_time);
-    TEST(a_server_of_release_0_2_gives_the_source_instead_of_the_declarations);
     TEST(only_an_unreachable_cluster_is_replaced_by_the_built_in_recipe);
     TEST(a_word_names_a_recipe_a_function_or_a_file);
     TEST(each_format_has_its_own_flags);

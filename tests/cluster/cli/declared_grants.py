@@ -1,0 +1,80 @@
+"""declared_grants.py -- `tidelock lock --call`, and the source of a built-in recipe to copy."""
+import json
+import os
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
+from command import CONFLICT, FAILED, NOT_FOUND, OK, USAGE, cli, fails, prints  # noqa: E402
+from tidelock import TIDELOCK, Cluster, Session, begin, rule, run, same  # noqa: E402
+
+begin(120)
+cluster = Cluster(1)
+os.environ["TIDELOCK_SERVERS"] = cluster.servers
+other = Session(cluster.servers.split(","), 120000)
+same(cli("recipe", "put", "--untested", os.path.join(HERE, "../../recipes/declared.lua"))[0], OK)
+ACQUIRE = ("lock", "--call", "declared.acquire")
+
+
+def exists(path: str) -> bool:
+    return cli("stat", path)[0] == OK
+
+
+@rule
+def the_command_gets_the_grant_and_it_is_released_by_the_declared_function() -> None:
+    status, out, err = cli("lock", "--call", "declared.noted", '{"path": "/a"}', "--", "sh", "-c",
+                           'printenv TIDELOCK_LOCK_PATH TIDELOCK_LOCK_TOKEN TIDELOCK_LOCK_RESULT')
+    path, token, result = out.splitlines()
+    same((status, err, path), (OK, "", "/a/holder"))
+    same(json.loads(result)["token"], int(token))
+    assert exists(json.loads(result)["note"]) and not exists(path)
+
+
+@rule
+def the_loss_of_any_node_fences_and_stops_the_command() -> None:
+    job = ('trap "" TERM; echo $TIDELOCK_LOCK_PATHS; "$0" delete /second; "$0" create /fenced; '
+           'exec sleep 100')
+    status, out, _ = cli("lock", "--call", "declared.both", "--", "sh", "-c", job, TIDELOCK)
+    same((status, out), (FAILED, "/first /second\n"))
+    assert not exists("/fenced") and not exists("/first")
+
+
+@rule
+def a_time_limit_below_the_session_timeout_lets_the_command_start_and_stops_it() -> None:
+    status, out, _ = cli(*ACQUIRE, '{"path": "/b", "max_hold": 2000}', "--session-timeout", "60s",
+                         "--", "sh", "-c", "echo started; exec sleep 100")
+    same((status, out), (FAILED, "started\n"))
+
+
+@rule
+def wait_and_timeout_limit_the_wait() -> None:
+    other.write("call", "declared.acquire", {"path": "/c"})
+    other.write("call", "lock.acquire", {"path": "/d"})
+    other.write("call", "election.campaign", {"path": "/e"})
+    for words in ((*ACQUIRE, '{"path": "/c", "try": false}', "--wait", "0"),
+                  (*ACQUIRE, '{"path": "/c"}', "--wait", "50"),
+                  ("lock", "/d", "--timeout", "1s"), ("elect", "/e", "--timeout", "1s")):
+        fails(CONFLICT, "another client holds", *words, "--", "true")
+
+
+@rule
+def no_command_runs_without_a_grant() -> None:
+    status, out, err = cli("lock", "--call", "lock.holder", '{"path": "/d"}', "--", "echo", "ran")
+    assert status != OK and out == "" and "does not declare a grant" in err, err
+    fails(USAGE, "one JSON object", *ACQUIRE, "/path", "--", "true")
+    fails(USAGE, "one JSON object", *ACQUIRE, "[]", "--", "true")
+    fails(USAGE, "own arguments", *ACQUIRE, "{}", "--max-hold", "1s", "--", "true")
+
+
+@rule
+def a_built_in_source_needs_no_server() -> None:
+    with open(os.path.join(HERE, "../../../recipes/lock.lua"), encoding="utf-8") as file:
+        source = file.read()
+    nowhere = ("--servers", "unix:" + os.path.join(HERE, "absent.sock"))
+    prints(source, *nowhere, "recipe", "show", "--built-in", "lock")
+    status, out, err = cli(*nowhere, "recipe", "show", "lock")
+    assert (status, out) == (OK, source) and "built-in source" in err, err
+    fails(NOT_FOUND, "not a built-in recipe", "recipe", "show", "--built-in", "declared")
+
+
+run(cluster.log_tails)
