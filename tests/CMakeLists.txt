@@ -40,7 +40,7 @@ foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_comman
 endforeach()
 wrap_functions(t_admin uv_hrtime uv_accept tls_accept_take)
 wrap_functions(t_busy_loops link_send_note peers_flush roster_knows)
-wrap_functions(t_client_limits replica_submit out_queue_flush)
+wrap_functions(t_client_limits replica_submit)
 wrap_functions(t_cold_users driver_view driver_zxid)
 wrap_functions(t_cpu_clock clock_gettime)
 wrap_functions(t_deferred_frames state_ahead state_ahead_cancel state_ahead_get state_is_cold)
@@ -55,10 +55,9 @@ wrap_functions(t_state_level0 os_ms rocksdb_property_value)
 wrap_functions(t_state_reopen os_ms rocksdb_property_int)
 wrap_functions(t_tls_library OPENSSL_init_ssl OPENSSL_cleanse SSL_new SSL_write_ex)
 wrap_functions(t_user_load conn_limited_user driver_queries)
-wrap_functions(t_watch_reviews conn_authorize conn_rules_are_compiled driver_quarantine driver_tally
-               driver_view driver_zxid feed_count_of feed_review)
 add_dependencies(t_local tidelock-local)
 add_dependencies(t_lock_watch tidelock-local)
+add_dependencies(t_acquire tidelock-local)
 target_link_libraries(tidelock-sim tl_jute) # for its ZooKeeper clients
 # They run in the simulator's world.
 foreach(name t_client_protocol t_client_buffers t_client_limits t_zookeeper t_zookeeper_any t_zookeeper_acl

@@ -18,8 +18,8 @@
 #include "core/base/limits.h"
 #include "core/rpc/methods.h"
 
-/* RPC_PROTO is what our own clients speak: every server understands it. RPC_PROTO_UNSAID is
- * for whoever names none, and stays when there are later ones. */
+/* RPC_PROTO is the oldest version that servers speak. RPC_PROTO_UNSAID is for a client that names
+ * none, and stays when there are later ones. */
 enum { RPC_PROTO = 1, RPC_PROTO_UNSAID = 2, RPC_PROTO_MAX = 2 };
 
 /* --- the pre-scan --- */

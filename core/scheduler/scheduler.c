@@ -310,10 +310,13 @@ static void run_step(struct scheduler *s, enum loop_stage stage, struct turn *t)
     s->source_was_woken = false;
     const enum step_result result = s->source->step(s->source);
 
-    if (s->source != NULL) requeue(s, t, s->source, result);
+    s->now_us = scheduler_now_us(s);
+    if (s->source != NULL) {
+        s->source->spent_us += s->now_us - began_us;
+        requeue(s, t, s->source, result);
+    }
     s->turn = NULL;
     s->source = NULL;
-    s->now_us = scheduler_now_us(s);
     s->stages[stage].spent_us += s->now_us - began_us;
     charge(s, t, s->now_us - began_us);
     /* The account that has closed the gate must not be the first when it opens. */

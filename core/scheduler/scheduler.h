@@ -41,7 +41,8 @@ struct work_source {
 
     struct account *account; /* NULL: it has no work */
     struct list link;
-    bool is_deferred; /* by STEP_LATER */
+    bool is_deferred;  /* by STEP_LATER */
+    uint64_t spent_us; /* in all its steps */
 };
 
 struct scheduler_config {

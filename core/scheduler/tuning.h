@@ -31,7 +31,7 @@ enum {
     SLICE_WATCH_STEPS = 8192,
 
     /* What an account may change while the write gate is limited: about a thousand lock calls. */
-    WRITE_BALANCE_BYTES = 512 << 10,
+    WRITE_BALANCE_BYTES = 2 << 20,
     /* The most that an account can owe at the gate: one transaction of the largest size. */
     WRITE_DEBT_BYTES_MAX = 32 << 20,
     /* The gate shuts at this multiple of its threshold, or the balances of thousands of

@@ -269,7 +269,6 @@ static int parts_open(struct serving *s, char *why)
                                           .denials = &s->service.denials,
                                           .shares = &s->service.user_shares,
                                           .scheduler = s->service.scheduler,
-                                          .owns_process = s->host->reports_crashes,
                                           .ended = on_ended,
                                           .ctx = s };
     code = driver_open(&config, &s->driver, why, CONFIG_WHY_MAX);

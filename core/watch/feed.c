@@ -1,6 +1,5 @@
 #include "core/watch/feed.h"
 
-#include "core/access/user_shares.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/tree/path.h"
@@ -10,15 +9,9 @@ void feed_init(struct feed *f, const struct feed_io *io, uint64_t seed)
 {
     *f = (struct feed){ .io = *io, .page_nodes = FEED_PAGE_NODES, .watches_max = WATCHES_MAX };
     watch_table_init(&f->watches, seed);
-    f->watches.afford = io->afford;
     f->watches.hides = io->hides;
-    f->watches.evicts = io->evicts;
-    f->watches.afford_ctx = io->ctx;
     changes_init(&f->changes, seed);
     history_init(&f->history, FEED_HISTORY_SLOTS);
-    list_init(&f->awake);
-    list_init(&f->replays);
-    list_init(&f->paging);
     list_init(&f->asked);
 }
 
@@ -35,7 +28,6 @@ void feed_fini(struct feed *f)
     changes_fini(&f->changes);
     history_fini(&f->history);
     buf_fini(&f->ids);
-    buf_fini(&f->kept);
 }
 
 static void end_queue_if_unwatched(struct feed *f, uint64_t owner)
@@ -65,16 +57,14 @@ void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
 
 /* --- firing --- */
 
-/* They are gone, or were armed once and have gone already. Without `all`, only those that have
- * too much unread. */
+/* The watches end, or were armed once and have ended already. */
 static void lag(struct feed *f, uint64_t owner, uint64_t zxid,
-                const struct watch_firing *firings, size_t count, bool all)
+                const struct watch_firing *firings, size_t count)
 {
     buf_clear(&f->ids);
     for (size_t i = 0; i < count; i++) {
         const uint64_t id = firings[i].id;
 
-        if (!all && !firings[i].too_much) continue;
         if (!firings[i].once && !watch_armed(&f->watches, owner, id)) continue;
         if (!firings[i].once) feed_unarm(f, owner, id);
         buf_put(&f->ids, &id, sizeof id);
@@ -84,58 +74,41 @@ static void lag(struct feed *f, uint64_t owner, uint64_t zxid,
                  f->ids.len / sizeof(uint64_t));
 }
 
-static const struct watch_firing *kept(const struct feed *f)
-{
-    return (const struct watch_firing *) (const void *) f->kept.ptr;
-}
-
-/* Ends the watches that have too much unread, and keeps the others' firings: a watch is told
- * of a whole transaction or not at all. */
-static size_t too_much_lag(struct feed *f, uint64_t owner, uint64_t zxid,
-                           const struct watch_firing *firings, size_t count)
-{
-    lag(f, owner, zxid, firings, count, false);
-    buf_clear(&f->kept);
-    for (size_t i = 0; i < count; i++) {
-        const bool gone = firings[i].too_much ||
-                          (!firings[i].once &&
-                           !watch_armed(&f->watches, owner, firings[i].id));
-
-        if (!gone) buf_put(&f->kept, &firings[i], sizeof firings[i]);
-    }
-    return f->kept.len / sizeof *firings;
-}
-
-static bool any_too_much(const struct watch_firing *firings, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (firings[i].too_much) return true;
-    }
-    return false;
-}
-
-static void fire_live(void *ctx, uint64_t owner, uint64_t zxid,
-                      const struct changes *changes, const struct watch_firing *firings,
-                      size_t count)
+void feed_deliver(void *ctx, uint64_t owner, uint64_t zxid, const struct changes *changes,
+                  const struct watch_firing *firings, size_t count)
 {
     struct feed *f = ctx;
 
-    if (any_too_much(firings, count)) {
-        count = too_much_lag(f, owner, zxid - 1, firings, count);
-        firings = kept(f);
-    }
-    if (count > 0 && !f->io.events(f->io.ctx, owner, zxid, changes, firings, count))
-        lag(f, owner, zxid - 1, firings, count, true);
-    watch_space_clear(&f->kept);
+    if (firings->too_much || !f->io.events(f->io.ctx, owner, zxid, changes, firings, count))
+        lag(f, owner, zxid - 1, firings, count);
+}
+
+static bool defers_live(void *ctx, uint64_t owner, uint64_t steps, size_t bytes)
+{
+    struct feed *f = ctx;
+
+    if (f->behind_count > 0 && feed_position(f, owner) != UINT64_MAX) return true;
+    if (f->io.has_time(f->io.ctx, steps + bytes / WATCH_STEP_BYTES) &&
+        f->io.has_room(f->io.ctx, owner, bytes))
+        return false;
+    feed_fall_behind(f, owner, f->zxid - 1);
+    return true;
 }
 
 void feed_txn(struct feed *f, const struct txn *t, uint64_t zxid)
 {
     if (f->zxid_first == 0) f->zxid_first = zxid;
-    f->zxid_last = zxid;
+    f->zxid = f->zxid_last = zxid;
     if (watch_count(&f->watches) == 0 || t->ops.len == 0) return;
+    f->changes_zxid = 0;
+    f->audience = WATCH_FIRE_LIVE;
     changes_gather(&f->changes, t->ops);
-    (void) watch_fire(&f->watches, &f->changes, zxid, false, fire_live, f);
+    (void) watch_fire(&f->watches, &(struct watch_delivery){ .audience = WATCH_FIRE_LIVE,
+                                                             .changes = &f->changes,
+                                                             .zxid = zxid,
+                                                             .defers = defers_live,
+                                                             .each = feed_deliver,
+                                                             .ctx = f });
 }
 
 void feed_applied(struct feed *f, uint64_t slot)
@@ -198,7 +171,7 @@ int feed_arm(struct feed *f, const struct feed_wish *wish, uint64_t zxid)
         CHECK(!wish->resumes && !spec->once && (spec->what & WATCH_CHILDREN) == 0);
         feed_snapshot_begin(f, *spec);
     } else if (slot != 0) {
-        replay_join(f, *spec, slot, wish->tag);
+        replay_join(f, *spec, history_zxid(&f->history, slot - 1), wish->tag);
         return FEED_LATER;
     } else {
         CHECK(watch_add(&f->watches, spec));
@@ -222,7 +195,7 @@ struct review {
     void *ctx;
 };
 
-/* The owner does not know yet that a watch that catches up is armed, and would ignore io.lagged. */
+/* The owner does not know yet that a watch that resumes is armed, and would ignore io.lagged. */
 static bool review_ends(void *ctx, const struct watch_spec *spec)
 {
     struct review *r = ctx;
@@ -238,7 +211,9 @@ void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
                  bool (*keeps)(void *ctx, const struct watch_spec *spec), void *ctx)
 {
     struct review r = { .f = f, .keeps = keeps, .ctx = ctx };
+    const uint64_t position = feed_position(f, owner);
 
+    if (zxid > position) zxid = position;
     buf_clear(&f->ids);
     watch_drop_if(&f->watches, owner, review_ends, &r);
     end_queue_if_unwatched(f, owner);
@@ -248,22 +223,15 @@ void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
     if (count > 0) f->io.lagged(f->io.ctx, owner, zxid, ids, count);
 }
 
-void feed_each_loading(struct feed *f, void (*each)(uint64_t owner))
-{
-    LIST_EACH_SAFE(at, after, &f->awake) each(CONTAINER_OF(at, struct loader, awake)->owner);
-}
-
-void feed_read(struct feed *f, uint64_t owner)
-{
-    watch_owner_read(&f->watches, owner);
-}
-
 void feed_forget(struct feed *f, uint64_t owner)
 {
-    struct loader *l;
+    struct loader *l = loader_find(f, owner);
 
     watch_drop(&f->watches, owner);
-    end_queue_if_unwatched(f, owner);
+    if (l == NULL) return;
+    f->behind_count -= l->is_behind;
+    l->is_behind = l->has_queue = false;
+    loader_settle(f, l);
     while ((l = loader_find(f, owner)) != NULL) {
         if (list_empty(&l->replays))
             feed_snapshot_free(f, LIST_FIRST(&l->snapshots, struct snapshot, of_loader));
@@ -271,31 +239,17 @@ void feed_forget(struct feed *f, uint64_t owner)
     }
 }
 
-/* --- turns --- */
-
-void feed_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
+void feed_reclaim(struct feed *f)
 {
-    feed_snapshots_turn(f, view, zxid); /* first, because a replay can pause its user */
-    replays_turn(f);
-    watch_reclaim(&f->watches, FEED_RECLAIMS_A_TURN);
+    watch_reclaim(&f->watches, FEED_RECLAIMS_A_STEP);
+}
+
+bool feed_can_reclaim(const struct feed *f)
+{
+    return !list_empty(&f->watches.dropped);
 }
 
 bool feed_listens(const struct feed *f)
 {
     return f->watches.count > 0;
-}
-
-/* The next turn finds every owner that waits, so these searches do not repeat. */
-bool feed_again(const struct feed *f)
-{
-    LIST_EACH(at, &f->replays) {
-        if (!f->io.waits(f->io.ctx, CONTAINER_OF(at, struct replay, all)->loader->owner)) return true;
-    }
-    LIST_EACH(at, &f->paging) {
-        const struct loader *l = CONTAINER_OF(at, struct loader, paging);
-
-        if (l->turns != NULL && !list_empty(&l->turns->backlog)) return true;
-        if (!f->io.waits(f->io.ctx, l->owner)) return true;
-    }
-    return !list_empty(&f->watches.dropped);
 }

@@ -1,40 +1,32 @@
-/* feed.h -- the watches of all clients of one server: arming, firing, catching up from the
- * log. What a server does for its connections, without the connections: an OWNER is whoever
- * is told, known by a handle that the caller chose.
+/* feed.h -- the watches of all clients of one server. An owner is a connection, known by a handle
+ * that the caller chose.
  *
- * FIRING  The caller hands over every transaction when it is applied and before it is
- * answered, and the feed tells each owner concerned of all that it means at once. So events
- * stand before any answer that shows their change, in the order of zxids, and all of one
- * transaction in one piece.
+ * LIVE  The caller hands over every transaction when it is applied and before it is answered. Each
+ * owner gets all its events of that transaction at once.
  *
- * CATCHING UP  A watch that comes back with `since` is not live at once: its events above
- * `since` are looked for in the log, some slots a turn. When it has reached the applied
- * slot it is live in that same turn, so nothing falls between. Those of one owner that
- * start together go together (struct replay), and a slot that several need is read once. An
- * owner that has much unread is waited for.
+ * BEHIND  An owner without room for the events, or for which there is no time, falls behind. It then
+ * costs live transactions nothing, and feed_catch_up() serves it from the log, reading only the
+ * transactions that hit its watches. Meanwhile the caller must hold back every message that shows a
+ * zxid above feed_position(), and must arm no watch for the owner.
  *
- * SNAPSHOT  A watch may ask for what stands there: the node, or with WATCH_TREE all below
- * it too, some pages a turn, as io.node and io.page tell them. Meanwhile the tree goes on
- * changing, and nothing is held fast for it: the watch hears of every change of what was
- * told already, and of no other. So when the last page was told, all that was told adds up
- * to the tree at exactly that page's zxid, and every transaction after it is told whole.
+ * RESUMING  A watch that is armed with an older `since` replays the log first, and is live as soon as it
+ * reaches the newest transaction. The replays of a group read the log together, because the clients of a
+ * failed server all resume at once.
  *
- * BUDGET  When a watch has too much unread or costs too much (watch.h), or its owner cannot be told more
- * (io.events says so), the watches that would have heard are gone, those of other events
- * stay, and io.lagged names them and the last zxid of which they were told everything; a
- * watch whose catching up is too much in one piece ends with ERR_LAGGED. After either the
- * owner arms again when it has read that far: nothing is lost silently.
+ * SNAPSHOTS  A watch may ask for the existing nodes, which come in pages. Meanwhile it hears of changes
+ * to the nodes that it has got, and of no others, so no old state is kept for it.
  *
- * The caller's duty: feed_txn() and feed_applied() for every slot in order, feed_turn()
- * once a turn, after what was at hand was handled. Pure: tests and the simulator run it as
- * the server does.
+ * LAGGING  Watches end with io.lagged if the log has lost their events, if io.events rejects them, or
+ * if they exceed WATCH_OWNER_STEPS_MAX. A watch that still resumes ends with ERR_LAGGED instead.
  *
- * Invariants: F1 an owner is told of zxids in rising order by its live watches, and by
- * those that catch up together. F2 every watch is told of each zxid above its `since`, or
- * above the one at which it was armed, once, until it is gone; when that is not by the
- * owner's own wish, the owner hears how far it was told. F3 each tag ends once, or is
- * forgotten with its owner. F4 nodes and changes of a snapshot add up to the tree at its
- * last page's zxid. */
+ * The caller calls feed_txn() and feed_applied() for every slot in order. It decides when the other work
+ * runs, and runs none within a slot. Pure.
+ *
+ * Invariants: F1 an owner gets rising zxids from its live watches, and from those that resume together.
+ * F2 a watch gets each transaction above its `since`, or above the zxid at which it was armed, once,
+ * until it ends. Unless the owner ended it, the owner learns how far it got. F3 each tag ends once, or is
+ * forgotten with its owner. F4 the nodes and events of a snapshot add up to the tree at its last page's
+ * zxid. */
 #ifndef CORE_WATCH_FEED_H
 #define CORE_WATCH_FEED_H
 
@@ -43,46 +35,50 @@
 #include "core/base/list.h"
 #include "core/machine/batch.h"
 #include "core/watch/history.h"
+#include "core/watch/slot_cache.h"
 #include "core/watch/walk.h"
 #include "core/watch/watch.h"
 
 enum {
     FEED_HISTORY_SLOTS = LIMIT(65536, 64), /* how far back a watch may come from */
-    FEED_SLOTS_A_TURN = LIMIT(256, 4),     /* of the log, for catching up */
-    /* Each slot visits every replay, and a failed server's clients all resume at once. */
-    FEED_REPLAY_VISITS_A_TURN = 16384,
-    FEED_REPLAY_STEPS_A_TURN = LIMIT(1 << 16, 1 << 10), /* watch.h; then within a slot too */
-    FEED_PAGES_A_TURN = 4,                 /* of all snapshots, each in its turn */
     FEED_SNAPSHOTS_AT_ONCE = 8,            /* of one owner; its others are queued watches */
-    FEED_RECLAIMS_A_TURN = LIMIT(2048, 2), /* watches of forgotten owners */
-    FEED_PAGES_US = 10000, /* of database reads end a page, and the pages of a turn */
+    FEED_RECLAIMS_A_STEP = LIMIT(2048, 2), /* watches of forgotten owners */
+    FEED_PAGE_US = 10000,                  /* of database reads end a page */
     FEED_PATH_BYTES = 512, /* on average, for each of `watches_max` */
     FEED_FEW_WATCHES = 1000,
     FEED_PAGE_NODES = LIMIT(64, 4),
     FEED_PAGE_BYTES = LIMIT(64 << 10, 1024), /* a page ends as soon as it has so many */
 };
 
-/* Effects. None may call back into the feed, except with feed_read() and where this file allows it. */
+struct replay_group { /* the caller's; it outlives the replays */
+    struct list replays; /* those that can continue; the caller initializes it */
+    uint64_t steps;
+};
+
+/* Effects. None may call back into the feed, except where this file allows it. */
 struct feed_io {
     void *ctx;
-    /* What one transaction means to one owner; borrowed. False: it has too much unread, and
+    /* What one transaction means to one owner; borrowed. False: the owner must read again, and
      * was told nothing. */
     bool (*events)(void *ctx, uint64_t owner, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *firings, size_t count);
     /* These watches of the owner are gone; they were told everything up to `zxid`. */
     void (*lagged)(void *ctx, uint64_t owner, uint64_t zxid, const uint64_t *ids,
                    size_t count);
-    /* True: it has much unread, so its catching up and its snapshots wait, at no cost,
-     * until feed_wake(). */
-    bool (*waits)(void *ctx, uint64_t owner);
-    /* As watch_table.afford; may be NULL. */
-    bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
+    /* Whether the owner can take about so many bytes of events. After false, the caller calls
+     * feed_catch_up() and feed_resume_replays() when that may have changed. */
+    bool (*has_room)(void *ctx, uint64_t owner, size_t bytes);
+    /* Asked before a live delivery of so many steps, and after such work in feed_catch_up() and
+     * feed_replay(). */
+    bool (*has_time)(void *ctx, uint64_t steps);
+    void (*fell_behind)(void *ctx, uint64_t owner);
+    /* The owner has a page to send. */
+    void (*wake)(void *ctx, uint64_t owner);
+    /* Returns the owner's group, for which the caller then runs feed_replay(). */
+    struct replay_group *(*wake_replays)(void *ctx, uint64_t owner);
     bool (*hides)(uint64_t owner, struct bytes path); /* as watch_table.hides */
-    bool (*evicts)(uint64_t owner, uint32_t visits); /* likewise; it may call feed_forget() */
     /* The batch that was chosen in a slot, a reference for the feed; NULL: no longer kept. */
     struct blob *(*batch)(void *ctx, uint64_t slot);
-    /* Replaying a slot for the owner, up to `zxid`, has taken these steps. May be NULL. */
-    void (*replayed)(void *ctx, uint64_t owner, uint64_t zxid, uint64_t steps);
     /* What feed_arm() put off, of all watches with this tag: they have caught up and are
      * armed, or fired and were armed once (0); or they are gone (ERR_LAGGED). It may call
      * feed_unarm(). */
@@ -97,9 +93,6 @@ struct feed_io {
     /* The next page of a snapshot is about to be read. True: it lies on a slow disk, and waits
      * until feed_page_is_read(). NULL: none ever waits. */
     bool (*ahead)(void *ctx, uint64_t snapshot, const struct walk *walk, int nodes);
-    /* The owner's user takes turns with other users in sending pages. NULL, or a NULL result: the
-     * owner takes turns by itself. The result must outlive the feed's watches. */
-    struct user_turns *(*turns)(void *ctx, uint64_t owner);
 };
 
 struct feed {
@@ -109,18 +102,15 @@ struct feed {
     struct watch_table watches;
     struct changes changes; /* of the transaction at hand */
     struct history history;
+    uint64_t changes_zxid;  /* of `changes`, if they borrow from `slots`; else 0 */
+    struct slot_cache slots;
     uint64_t zxid_first, zxid_last; /* of the slot that is being applied; 0 = none yet */
-    struct table loaders;           /* owners that have replays or snapshots */
-    struct list awake;              /* the loaders that do not wait for feed_wake() */
-    struct list replays;            /* of those loaders */
-    struct list paging;             /* those that have a page to send; the next one first */
-    struct list asked;              /* snapshots that wait for the disk */
-    uint64_t turns;
-    uint64_t paused_turns; /* of replays, after a transaction far beyond the steps of a turn */
-    const struct user_turns *served; /* last had a turn of replays; only compared */
-    uint64_t replayed_zxid; /* of the latest transaction that was replayed */
+    uint64_t zxid;                  /* of the latest feed_txn() */
+    struct table loaders;           /* owners that are behind, or have replays or snapshots */
+    size_t behind_count;
+    struct list asked;      /* snapshots that wait for the disk */
     uint64_t recalled_zxid; /* of the latest transaction of feed_recalled() */
-    bool is_replaying;      /* io.events is being called for a transaction from the log */
+    enum watch_audience audience; /* of the transaction for which io.events is called */
     uint64_t snapshots_ever;
     struct buf ids, kept;           /* work space */
 };
@@ -160,21 +150,29 @@ bool feed_armed(const struct feed *f, uint64_t owner, uint64_t id);
 size_t feed_count_of(const struct feed *f, uint64_t owner); /* its watches */
 void feed_unarm(struct feed *f, uint64_t owner, uint64_t id);
 /* Ends the watches of the owner for which `keeps` is false, with io.lagged. A watch that is still
- * catching up ends with ERR_LAGGED in a later feed_turn() instead. io.events may call this
- * function for a live transaction. */
+ * resuming ends with ERR_LAGGED in a later feed_replay() instead. */
 void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
                  bool (*keeps)(void *ctx, const struct watch_spec *spec), void *ctx);
-/* Calls `each` with the owners that feed_turn() may serve. It may call feed_review(). */
-void feed_each_loading(struct feed *f, void (*each)(uint64_t owner));
 void feed_forget(struct feed *f, uint64_t owner); /* all of it, tags too */
-void feed_read(struct feed *f, uint64_t owner);   /* it has read all that it was told */
-void feed_wake(struct feed *f, uint64_t owner);   /* io.waits may be false again */
+/* Frees some watches of forgotten owners. */
+void feed_reclaim(struct feed *f);
+bool feed_can_reclaim(const struct feed *f);
 
+/* The owner falls behind, although it has got all events so far. */
+void feed_defer(struct feed *f, uint64_t owner);
+/* The owner has got all its events up to this zxid. UINT64_MAX: it is not behind. */
+uint64_t feed_position(const struct feed *f, uint64_t owner);
+/* Serves an owner that is behind, while it has room and there is time. */
+void feed_catch_up(struct feed *f, uint64_t owner);
+
+/* The next three functions are for owners that are not behind. */
+void feed_resume_replays(struct feed *f, uint64_t owner);
+bool feed_has_page(const struct feed *f, uint64_t owner);
+/* Sends that page from the applied state, or begins to wait for the disk. */
+void feed_send_page(struct feed *f, uint64_t owner, struct kv_view *view, uint64_t zxid);
 void feed_page_is_read(struct feed *f, uint64_t snapshot); /* which may be gone */
 
-/* Some catching up, and some pages from the applied state; again: there is more that could
- * go on now. */
-void feed_turn(struct feed *f, struct kv_view *view, uint64_t zxid);
-bool feed_again(const struct feed *f);
+/* Replays at most one slot. There is more to do while the group's list is not empty. */
+void feed_replay(struct feed *f, struct replay_group *group);
 
 #endif

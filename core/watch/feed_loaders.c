@@ -1,6 +1,5 @@
 #include <stdlib.h>
 
-#include "core/access/user_shares.h"
 #include "core/base/hash.h"
 #include "core/watch/feed_inside.h"
 
@@ -21,46 +20,40 @@ struct loader *loader_take(struct feed *f, uint64_t owner)
     if (l != NULL) return l;
     l = mem_zalloc(sizeof *l);
     l->owner = owner;
-    l->turns = f->io.turns == NULL ? NULL : f->io.turns(f->io.ctx, owner);
-    list_init(&l->paging);
     list_init(&l->replays);
     list_init(&l->snapshots);
     list_init(&l->ready);
-    list_push(&f->awake, &l->awake);
     table_add(&f->loaders, &l->link, hash_u64(owner, 0));
     return l;
 }
 
 void loader_settle(struct feed *f, struct loader *l)
 {
-    if (!loader_is_awake(l) || (list_empty(&l->ready) && !loader_may_dequeue(l)))
-        user_turns_remove(l->turns, &f->paging, &l->paging);
-    else if (list_empty(&l->paging)) user_turns_push(l->turns, &f->paging, &l->paging);
-    if (!list_empty(&l->replays) || !list_empty(&l->snapshots) || l->has_queue) return;
-    list_remove(&l->awake);
+    if (l->is_behind || l->has_queue || !list_empty(&l->replays) ||
+        !list_empty(&l->snapshots))
+        return;
     table_remove(&f->loaders, &l->link);
     free(l);
+    if (f->loaders.count > 0) return;
+    slot_cache_clear(&f->slots);
+    f->changes_zxid = 0;
 }
 
-bool loader_waits(struct feed *f, struct loader *l)
+bool feed_load_changes(struct feed *f, uint64_t zxid)
 {
-    if (!f->io.waits(f->io.ctx, l->owner)) return false;
-    list_remove(&l->awake);
-    user_turns_remove(l->turns, &f->paging, &l->paging);
-    LIST_EACH(at, &l->replays)
-    list_remove(&CONTAINER_OF(at, struct replay, of_loader)->all);
-    return true;
-}
+    uint64_t slot;
 
-void feed_wake(struct feed *f, uint64_t owner)
-{
-    struct loader *l = loader_find(f, owner);
+    if (f->changes_zxid == zxid) return true;
+    if (!history_find(&f->history, zxid - 1, &slot) || slot == 0) return false;
+    const struct cached_slot *cached = slot_cache_find(&f->slots, slot);
 
-    if (l == NULL || loader_is_awake(l)) return;
-    list_push(&f->awake, &l->awake);
-    LIST_EACH(at, &l->replays)
-    {
-        list_push(&f->replays, &CONTAINER_OF(at, struct replay, of_loader)->all);
+    if (cached == NULL) {
+        struct blob *batch = f->io.batch(f->io.ctx, slot);
+
+        if (batch == NULL) return false;
+        cached = slot_cache_add(&f->slots, slot, batch);
     }
-    loader_settle(f, l);
+    changes_gather(&f->changes, cached_slot_ops(cached, zxid));
+    f->changes_zxid = zxid;
+    return true;
 }

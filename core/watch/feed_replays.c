@@ -2,24 +2,31 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/scheduler/tuning.h"
 #include "core/watch/feed_inside.h"
 
-static struct replay *replay_new(struct feed *f, struct loader *l, uint64_t slot)
+static void enlist(struct feed *f, struct replay *r)
+{
+    if (list_empty(&r->of_group))
+        list_push(&f->io.wake_replays(f->io.ctx, r->loader->owner)->replays, &r->of_group);
+}
+
+static struct replay *replay_new(struct feed *f, struct loader *l, uint64_t passed)
 {
     struct replay *r = mem_zalloc(sizeof *r);
 
     r->loader = l;
-    r->slot = slot;
+    r->passed = passed;
     r->run = watch_run_new();
-    list_init(&r->all);
+    list_init(&r->of_group);
     list_init(&r->of_loader);
-    if (loader_is_awake(l)) list_push(&f->replays, &r->all);
+    enlist(f, r);
     return r;
 }
 
 /* Joins watches of the owner that have not passed its first event. The replay that was joined
  * last is tried first, which keeps the watches of one tag together. */
-void replay_join(struct feed *f, struct watch_spec spec, uint64_t slot, uint64_t tag)
+void replay_join(struct feed *f, struct watch_spec spec, uint64_t passed, uint64_t tag)
 {
     struct loader *l = loader_take(f, spec.owner);
     struct replay *r = NULL;
@@ -27,10 +34,9 @@ void replay_join(struct feed *f, struct watch_spec spec, uint64_t slot, uint64_t
     for (struct list *at = l->replays.prev; r == NULL && at != &l->replays; at = at->prev) {
         struct replay *other = CONTAINER_OF(at, struct replay, of_loader);
 
-        if (other->slot <= slot && other->passed <= spec.since && !other->run->failed)
-            r = other;
+        if (other->passed <= spec.since && !other->run->failed) r = other;
     }
-    if (r == NULL) r = replay_new(f, l, slot);
+    if (r == NULL) r = replay_new(f, l, passed);
     list_remove(&r->of_loader);
     list_push(&l->replays, &r->of_loader);
     spec.run = r->run;
@@ -42,7 +48,7 @@ void replay_join(struct feed *f, struct watch_spec spec, uint64_t slot, uint64_t
 
 void replay_free(struct feed *f, struct replay *r)
 {
-    list_remove(&r->all);
+    list_remove(&r->of_group);
     list_remove(&r->of_loader);
     loader_settle(f, r->loader);
     watch_run_let_go(r->run);
@@ -50,17 +56,59 @@ void replay_free(struct feed *f, struct replay *r)
     free(r);
 }
 
-static void fire_replay(void *ctx, uint64_t owner, uint64_t zxid,
-                        const struct changes *changes, const struct watch_firing *firings,
-                        size_t count)
+void replays_suspend(struct loader *l)
 {
-    struct feed *f = ctx;
+    LIST_EACH(at, &l->replays)
+    list_remove(&CONTAINER_OF(at, struct replay, of_loader)->of_group);
+}
 
-    f->is_replaying = true;
-    const bool is_sent = f->io.events(f->io.ctx, owner, zxid, changes, firings, count);
+void feed_resume_replays(struct feed *f, uint64_t owner)
+{
+    struct loader *l = loader_find(f, owner);
 
-    f->is_replaying = false;
-    if (is_sent) return;
+    if (l == NULL) return;
+    CHECK(!l->is_behind);
+    LIST_EACH(at, &l->replays) enlist(f, CONTAINER_OF(at, struct replay, of_loader));
+}
+
+/* --- one transaction --- */
+
+struct pass {
+    struct feed *f;
+    uint64_t zxid;
+    uint64_t steps; /* of the deliveries */
+};
+
+/* The owner's replays get this transaction in a later step. Matching it again costs as much as its
+ * first deliveries, so those are not deferred for lack of time. */
+static bool defers(void *ctx, uint64_t owner, uint64_t steps, size_t bytes)
+{
+    struct pass *p = ctx;
+    const bool has_room = p->f->io.has_room(p->f->io.ctx, owner, bytes);
+
+    if (has_room && p->steps < 8 * SLICE_WATCH_STEPS) {
+        p->steps += steps + bytes / WATCH_STEP_BYTES;
+        return false;
+    }
+    struct loader *l = loader_find(p->f, owner);
+
+    LIST_EACH(at, &l->replays)
+    {
+        struct replay *r = CONTAINER_OF(at, struct replay, of_loader);
+
+        if (r->run->now) r->passed = p->zxid - 1;
+        r->run->now = false;
+    }
+    if (!has_room) replays_suspend(l);
+    return true;
+}
+
+static void deliver(void *ctx, uint64_t owner, uint64_t zxid, const struct changes *changes,
+                    const struct watch_firing *firings, size_t count)
+{
+    struct feed *f = ((struct pass *) ctx)->f;
+
+    if (f->io.events(f->io.ctx, owner, zxid, changes, firings, count)) return;
     LIST_EACH(at, &loader_find(f, owner)->replays)
     {
         struct watch_run *run = CONTAINER_OF(at, struct replay, of_loader)->run;
@@ -69,189 +117,101 @@ static void fire_replay(void *ctx, uint64_t owner, uint64_t zxid,
     }
 }
 
-/* Returns the steps that it took. */
-static uint64_t txn_replay(struct feed *f, const struct txn *t, uint64_t zxid)
+static uint64_t fire(struct feed *f, uint64_t zxid)
 {
-    if (watch_count(&f->watches) == 0 || t->ops.len == 0) return 0;
-    changes_gather(&f->changes, t->ops);
-    return watch_fire(&f->watches, &f->changes, zxid, true, fire_replay, f);
+    struct pass p = { .f = f, .zxid = zxid };
+    const struct watch_delivery d = { .audience = WATCH_FIRE_RUNS,
+                                      .changes = &f->changes,
+                                      .zxid = zxid,
+                                      .defers = defers,
+                                      .each = deliver,
+                                      .ctx = &p };
+
+    f->audience = d.audience;
+    return WATCH_DELIVERY_STEPS + watch_fire(&f->watches, &d) + p.steps;
 }
 
-/* Its watches are live, or gone. Dropping them visits all watches of the owner. */
-static void replay_end(struct feed *f, struct replay *r, uint64_t *steps)
-{
-    struct reader tags = reader_of(buf_bytes(&r->tags));
-
-    if (r->run->failed && r->run->watches > 0) {
-        *steps += watch_count_of(&f->watches, r->loader->owner);
-        watch_run_drop(&f->watches, r->loader->owner, r->run);
-    }
-    while (reader_left(&tags) > 0) {
-        f->io.ended(f->io.ctx, read_u64(&tags), r->run->failed ? ERR_LAGGED : 0);
-    }
-    replay_free(f, r);
-}
-
-static bool is_behind(const struct replay *r, const struct replay *other)
-{
-    return r->slot != other->slot ? r->slot < other->slot : r->passed < other->passed;
-}
+/* --- one step --- */
 
 /* The one that is furthest behind, so that it reaches the others and they go together. In every
- * second turn it is the first in the list, so that new replays cannot starve the older ones. */
-static struct replay *replay_next(struct feed *f)
+ * second step it is the first in the list, so that new replays cannot starve the older ones. */
+static uint64_t next_position(struct replay_group *g)
 {
-    struct replay *next = NULL;
+    uint64_t passed = LIST_FIRST(&g->replays, struct replay, of_group)->passed;
 
-    LIST_EACH_SAFE(at, after, &f->awake)
+    if (g->steps++ % 2 == 1) return passed;
+    LIST_EACH(at, &g->replays)
     {
-        struct loader *l = CONTAINER_OF(at, struct loader, awake);
+        const struct replay *r = CONTAINER_OF(at, struct replay, of_group);
 
-        if (!list_empty(&l->replays)) (void) loader_waits(f, l);
+        if (r->passed < passed) passed = r->passed;
     }
-    LIST_EACH(at, &f->replays)
-    {
-        struct replay *r = CONTAINER_OF(at, struct replay, all);
-
-        if (next == NULL || (f->turns % 2 == 0 && is_behind(r, next))) next = r;
-    }
-    return next;
+    return passed;
 }
 
-static void slot_begin(struct feed *f, const struct replay *next)
+/* Fires what follows `*passed` in its slot, while there is time. False: the log no longer has it. */
+static bool replay_slot(struct feed *f, uint64_t *passed)
 {
-    LIST_EACH(at, &f->replays)
-    {
-        struct replay *r = CONTAINER_OF(at, struct replay, all);
+    uint64_t slot;
 
-        r->run->now = r->slot == next->slot && r->passed == next->passed;
+    if (!history_find(&f->history, *passed, &slot)) return false;
+    while (slot != 0 && *passed < history_zxid(&f->history, slot)) {
+        if (!feed_load_changes(f, *passed + 1)) return false;
+        if (!f->io.has_time(f->io.ctx, fire(f, ++*passed))) break;
     }
-}
-
-/* Fires what comes after *passed, until the steps are used up. Sets *passed as in struct replay.
- * False: the slot is not there any more. */
-static bool slot_replay(struct feed *f, uint64_t slot, uint64_t *passed, uint64_t *steps)
-{
-    const uint64_t from = *passed;
-    struct blob *batch;
-    struct batch b;
-    struct txn t;
-
-    if (slot < f->history.slot_first) return false;
-    if (!history_counted(&f->history, slot)) return true;
-    batch = f->io.batch(f->io.ctx, slot);
-    if (batch == NULL) return false;
-    CHECK(batch_decode_head(blob_bytes(batch), &b) == 0); /* it was applied */
-    *passed = 0;
-    for (uint64_t zxid = b.zxid_first, end = zxid + b.count; zxid < end; zxid++) {
-        CHECK(txn_next(&b, &t) == 0);
-        if (zxid <= from) continue;
-        *steps += txn_replay(f, &t, zxid);
-        f->replayed_zxid = zxid;
-        if (*steps < FEED_REPLAY_STEPS_A_TURN || zxid + 1 == end) continue;
-        *passed = zxid;
-        break;
-    }
-    *steps += batch->len / WATCH_STEP_BYTES;
-    blob_unref(batch);
     return true;
 }
 
-static void slot_end(struct feed *f, bool kept, uint64_t passed, uint64_t *steps)
+static void advance(struct feed *f, struct replay_group *g)
 {
-    LIST_EACH(at, &f->replays)
+    uint64_t passed = next_position(g);
+
+    LIST_EACH(at, &g->replays)
     {
-        struct replay *r = CONTAINER_OF(at, struct replay, all);
+        struct replay *r = CONTAINER_OF(at, struct replay, of_group);
+
+        r->run->now = r->passed == passed;
+    }
+    const bool is_kept = replay_slot(f, &passed);
+
+    LIST_EACH(at, &g->replays)
+    {
+        struct replay *r = CONTAINER_OF(at, struct replay, of_group);
 
         if (!r->run->now) continue;
         r->run->now = false;
-        r->run->failed |= !kept;
+        r->run->failed |= !is_kept;
         r->passed = passed;
-        r->slot += passed == 0;
-    }
-    LIST_EACH_SAFE(at, after, &f->replays)
-    {
-        struct replay *r = CONTAINER_OF(at, struct replay, all);
-
-        if (r->run->failed || r->slot > f->history.slot_last) replay_end(f, r, steps);
     }
 }
 
-/* Moves the replays and the loaders of all users but the first to the two lists. Returns that user. */
-static const struct user_turns *set_others_aside(struct feed *f, struct list *replays,
-                                                 struct list *loaders)
+/* Its watches become live, or end. Returns the steps, among them a node's read for each response. */
+static uint64_t replay_end(struct feed *f, struct replay *r)
 {
-    if (list_empty(&f->replays)) return NULL;
-    const struct user_turns *user =
-        LIST_FIRST(&f->replays, struct replay, all)->loader->turns;
+    const uint64_t owner = r->loader->owner, steps = watch_count_of(&f->watches, owner);
+    const size_t tag_bytes = r->tags.len;
+    struct reader tags = reader_of(buf_bytes(&r->tags));
 
-    LIST_EACH_SAFE(at, after, &f->replays)
-    {
-        if (CONTAINER_OF(at, struct replay, all)->loader->turns == user) continue;
-        list_remove(at);
-        list_push(replays, at);
-    }
-    LIST_EACH_SAFE(at, after, &f->awake)
-    {
-        if (CONTAINER_OF(at, struct loader, awake)->turns == user) continue;
-        list_remove(at);
-        list_push(loaders, at);
-    }
-    return user;
+    if (r->run->failed) watch_run_drop(&f->watches, owner, r->run);
+    while (reader_left(&tags) > 0)
+        f->io.ended(f->io.ctx, read_u64(&tags), r->run->failed ? ERR_LAGGED : 0);
+    replay_free(f, r);
+    watch_unpark(&f->watches, owner);
+    return steps + WATCH_DELIVERY_STEPS * tag_bytes;
 }
 
-static void replay_slots(struct feed *f)
+void feed_replay(struct feed *f, struct replay_group *g)
 {
-    size_t visits = 0, loaders = 0;
-    uint64_t steps = 0;
+    if (list_empty(&g->replays)) return;
+    advance(f, g);
+    const uint64_t newest = history_zxid(&f->history, f->history.slot_last);
 
-    LIST_EACH(at, &f->replays) visits++;
-    LIST_EACH(at, &f->awake) loaders++;
-    if (visits < loaders) visits = loaders;
-    for (size_t i = 0; i < FEED_SLOTS_A_TURN && i * visits < FEED_REPLAY_VISITS_A_TURN &&
-                       steps < FEED_REPLAY_STEPS_A_TURN;
-         i++) {
-        const struct replay *next = replay_next(f);
+    LIST_EACH_SAFE(at, after, &g->replays)
+    {
+        struct replay *r = CONTAINER_OF(at, struct replay, of_group);
 
-        if (next == NULL) break;
-        const uint64_t before = steps;
-        uint64_t passed = next->passed;
-
-        slot_begin(f, next);
-        const bool kept = slot_replay(f, next->slot, &passed, &steps);
-
-        if (steps > before && f->io.replayed != NULL)
-            f->io.replayed(f->io.ctx, next->loader->owner, f->replayed_zxid,
-                           steps - before);
-        slot_end(f, kept, passed, &steps);
+        if (!r->run->failed && r->passed < newest) continue;
+        if (!f->io.has_room(f->io.ctx, r->loader->owner, 0)) list_remove(at);
+        else if (!f->io.has_time(f->io.ctx, replay_end(f, r))) return;
     }
-    f->paused_turns = steps / (4 * FEED_REPLAY_STEPS_A_TURN);
-}
-
-/* Every second turn belongs to the first user in the list, because other users' replays would
- * shorten it: each slot visits them. The turn between moves that user to the end, unless it has left. */
-void replays_turn(struct feed *f)
-{
-    const bool is_shared = f->turns % 2 == 0;
-    struct list others, loaders;
-
-    if (f->paused_turns > 0) {
-        f->paused_turns--;
-        return;
-    }
-    if (list_empty(&f->replays)) return;
-    list_init(&others);
-    list_init(&loaders);
-    if (is_shared) replay_slots(f);
-    const struct user_turns *first = set_others_aside(f, &others, &loaders);
-
-    if (!is_shared) {
-        f->served = first;
-        replay_slots(f);
-    } else if (f->served == NULL || f->served == first) {
-        list_splice(&others, &f->replays);
-    }
-    list_splice(&f->replays, &others);
-    list_splice(&f->awake, &loaders);
-    f->turns++;
 }

@@ -1,6 +1,5 @@
 #include <stdlib.h>
 
-#include "core/access/user_shares.h"
 #include "core/base/check.h"
 #include "core/tree/node.h"
 #include "core/watch/feed_inside.h"
@@ -12,7 +11,7 @@ void feed_snapshot_begin(struct feed *f, struct watch_spec spec)
 
     spec.queued = l->has_queue = true;
     CHECK(watch_add(&f->watches, &spec));
-    loader_settle(f, l);
+    f->io.wake(f->io.ctx, spec.owner);
 }
 
 static void loader_dequeue(struct feed *f, struct loader *l)
@@ -40,6 +39,7 @@ void feed_snapshot_free(struct feed *f, struct snapshot *s)
     list_remove(&s->queue);
     list_remove(&s->of_loader);
     s->loader->snapshots_count--;
+    if (loader_may_dequeue(s->loader)) f->io.wake(f->io.ctx, s->loader->owner);
     loader_settle(f, s->loader);
     watch_run_let_go(s->run);
     walk_fini(&s->walk);
@@ -67,7 +67,7 @@ static bool page_tell(struct feed *f, struct snapshot *s, struct kv_view *view,
         else f->io.node(f->io.ctx, s->loader->owner, path, n.mzxid, s->value, n.data);
         bytes += path.len + (s->value ? n.data.len : n.data.len / 16) +
                  n.acl.len / 16; /* it was loaded */
-        if (kv_took_us(view) - began_us >= FEED_PAGES_US) break;
+        if (kv_took_us(view) - began_us >= FEED_PAGE_US) break;
     }
     f->io.page(f->io.ctx, s->loader->owner, s->id, zxid, more);
     return more;
@@ -93,41 +93,33 @@ void feed_page_is_read(struct feed *f, uint64_t snapshot)
         s->read = true;
         list_remove(&s->queue);
         list_push(&s->loader->ready, &s->queue);
-        loader_settle(f, s->loader);
+        f->io.wake(f->io.ctx, s->loader->owner);
         return;
     }
 }
 
-/* Users take turns, and so do each user's owners and each owner's snapshots. */
-static void loader_page(struct feed *f, struct loader *l, struct kv_view *view,
-                        uint64_t zxid)
+bool feed_has_page(const struct feed *f, uint64_t owner)
 {
+    const struct loader *l = loader_find(f, owner);
+
+    return l != NULL && (!list_empty(&l->ready) || loader_may_dequeue(l));
+}
+
+/* The owner's snapshots take turns. */
+void feed_send_page(struct feed *f, uint64_t owner, struct kv_view *view, uint64_t zxid)
+{
+    struct loader *l = loader_find(f, owner);
+
+    CHECK(l != NULL && !l->is_behind);
+    while (loader_may_dequeue(l)) loader_dequeue(f, l);
+    if (list_empty(&l->ready)) {
+        loader_settle(f, l);
+        return;
+    }
     struct snapshot *s = LIST_FIRST(&l->ready, struct snapshot, queue);
     const bool waits = page_waits(f, s);
 
-    user_turns_remove(l->turns, &f->paging, &l->paging);
     list_remove(&s->queue);
     list_push(waits ? &f->asked : &l->ready, &s->queue);
-    if (!waits && !page_tell(f, s, view, zxid)) {
-        feed_snapshot_free(f, s);
-        return;
-    }
-    loader_settle(f, l);
-}
-
-void feed_snapshots_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
-{
-    if (list_empty(&f->paging)) return;
-    const uint64_t began_us = kv_took_us(view);
-
-    for (int pages = 0; pages < FEED_PAGES_A_TURN && !list_empty(&f->paging);) {
-        struct loader *l = LIST_FIRST(&f->paging, struct loader, paging);
-
-        if (loader_waits(f, l)) continue;
-        while (loader_may_dequeue(l)) loader_dequeue(f, l);
-        if (list_empty(&l->ready)) loader_settle(f, l);
-        else loader_page(f, l, view, zxid);
-        if (kv_took_us(view) - began_us >= FEED_PAGES_US) return;
-        pages++;
-    }
+    if (!waits && !page_tell(f, s, view, zxid)) feed_snapshot_free(f, s);
 }

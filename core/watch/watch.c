@@ -52,26 +52,6 @@ static void place_give(struct watch_table *t, uint32_t place)
     t->free++;
 }
 
-static void list_add(struct watch_table *t, struct watch_place *list, uint32_t place,
-                     enum list_of which)
-{
-    watch_at(t, place)->before[which] = list->last;
-    if (list->last == 0) list->first = place;
-    else watch_at(t, list->last)->next[which] = place;
-    list->last = place;
-}
-
-static inline void list_take(struct watch_table *t, struct watch_place *list,
-                             const struct watch *w, enum list_of which)
-{
-    const uint32_t next = w->next[which], before = w->before[which];
-
-    if (before == 0) list->first = next;
-    else watch_at(t, before)->next[which] = next;
-    if (next == 0) list->last = before;
-    else watch_at(t, next)->before[which] = before;
-}
-
 /* --- ids --- */
 
 /* Clients number their watches consecutively. Such IDs get adjacent chains, which avoids a cache
@@ -179,7 +159,7 @@ static struct watch_path *path_take(struct watch_table *t, struct bytes path, bo
 
 /* --- owners --- */
 
-static struct watch_owner *owner_find(const struct watch_table *t, uint64_t handle)
+struct watch_owner *watch_owner_find(const struct watch_table *t, uint64_t handle)
 {
     const uint64_t hash = hash_u64(handle, t->seed);
 
@@ -193,7 +173,7 @@ static struct watch_owner *owner_find(const struct watch_table *t, uint64_t hand
 
 static struct watch_owner *owner_take(struct watch_table *t, uint64_t handle)
 {
-    struct watch_owner *o = owner_find(t, handle);
+    struct watch_owner *o = watch_owner_find(t, handle);
 
     if (o != NULL) return o;
     o = mem_zalloc(sizeof *o);
@@ -237,9 +217,10 @@ bool watch_add(struct watch_table *t, const struct watch_spec *spec)
     w->owner->weight += watch_weight(w->path->len);
     if (w->queued && w->owner->queue == 0) w->owner->queue = place;
     t->count++;
-    list_add(t, &w->path->watches, place, OF_PATH);
-    list_add(t, &w->owner->watches, place, OF_OWNER);
+    watch_list_add(t, &w->path->watches, place, OF_PATH);
+    watch_list_add(t, &w->owner->watches, place, OF_OWNER);
     id_add(t, place);
+    if (w->queued || watch_is_resuming(w)) watch_park(t, place);
     return true;
 }
 
@@ -255,6 +236,7 @@ static struct watch_spec spec_of(const struct watch *w)
                                 .what = w->what,
                                 .once = w->once,
                                 .value = w->value,
+                                .is_behind = watch_is_behind(w),
                                 .since = w->since,
                                 .run = w->run };
 }
@@ -271,14 +253,16 @@ bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
 
 bool watch_dequeue(struct watch_table *t, uint64_t owner, struct watch_spec *spec)
 {
-    struct watch_owner *o = owner_find(t, owner);
+    struct watch_owner *o = watch_owner_find(t, owner);
 
     while (o != NULL && o->queue != 0) {
-        struct watch *w = watch_at(t, o->queue);
+        const uint32_t place = o->queue;
+        struct watch *w = watch_at(t, place);
 
         o->queue = w->next[OF_OWNER];
         if (!w->queued) continue;
         w->queued = false;
+        watch_make_live(t, place);
         w->run = watch_run_new();
         w->run->live = true;
         w->run->watches = 1;
@@ -288,13 +272,6 @@ bool watch_dequeue(struct watch_table *t, uint64_t owner, struct watch_spec *spe
     return false;
 }
 
-void watch_owner_read(struct watch_table *t, uint64_t owner)
-{
-    struct watch_owner *o = owner_find(t, owner);
-
-    if (o != NULL) o->reading++;
-}
-
 size_t watch_count(const struct watch_table *t)
 {
     return t->count;
@@ -302,7 +279,7 @@ size_t watch_count(const struct watch_table *t)
 
 size_t watch_count_of(const struct watch_table *t, uint64_t owner)
 {
-    const struct watch_owner *o = owner_find(t, owner);
+    const struct watch_owner *o = watch_owner_find(t, owner);
 
     return o == NULL ? 0 : o->count;
 }
@@ -320,7 +297,7 @@ void watch_each(const struct watch_table *t, watch_each_fn each, void *ctx)
 
 static void path_release(struct watch_table *t, struct watch_path *p)
 {
-    if (p->watches.first != 0) return;
+    if (p->watches.first != 0 || p->backlog != NULL) return;
     t->trees -= p->tree;
     if (t->trees == 0) t->tree_len_max = 0;
     t->path_bytes -= p->len;
@@ -341,8 +318,9 @@ static inline void leave_owner_and_run(struct watch_table *t, uint32_t place)
     struct watch *w = watch_at(t, place);
     struct watch_owner *o = w->owner;
 
-    list_take(t, &o->watches, w, OF_OWNER);
+    watch_list_take(t, &o->watches, w, OF_OWNER);
     t->count -= !watch_has_ended(w);
+    o->parked -= w->parked;
     if (o->queue == place) o->queue = w->next[OF_OWNER];
     o->weight -= watch_weight(w->path->len);
     if (o->account != NULL) *o->account -= watch_weight(w->path->len);
@@ -353,10 +331,10 @@ static inline void leave_owner_and_run(struct watch_table *t, uint32_t place)
 
 void watch_release(struct watch_table *t, uint32_t place)
 {
-    const struct watch *w = watch_at(t, place);
+    struct watch *w = watch_at(t, place);
 
     id_take(t, place);
-    list_take(t, &w->path->watches, w, OF_PATH);
+    watch_leave_path(t, w);
     leave_owner_and_run(t, place);
     path_release(t, w->path);
     place_give(t, place);
@@ -366,11 +344,10 @@ void watch_set_aside(struct watch_table *t, uint32_t place)
 {
     struct watch *w = watch_at(t, place);
 
-    list_take(t, &w->path->watches, w, OF_PATH);
+    watch_leave_path(t, w);
     path_release(t, w->path);
     w->path = path_take(t, BYTES_LIT(""), false); /* no event has this path */
-    w->next[OF_PATH] = 0;
-    list_add(t, &w->path->watches, place, OF_PATH);
+    watch_list_add(t, &w->path->watches, place, OF_PATH);
 }
 
 void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id)
@@ -382,7 +359,7 @@ void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id)
 
 void watch_drop(struct watch_table *t, uint64_t owner)
 {
-    struct watch_owner *o = owner_find(t, owner);
+    struct watch_owner *o = watch_owner_find(t, owner);
 
     if (o == NULL) return;
     table_remove(&t->owners, &o->link);
@@ -411,7 +388,7 @@ static struct watch_owner *dropped_owner_new(struct watch_table *t, const struct
 void watch_drop_if(struct watch_table *t, uint64_t owner,
                    bool (*ends)(void *ctx, const struct watch_spec *spec), void *ctx)
 {
-    const struct watch_owner *o = owner_find(t, owner); /* freed with its last watch */
+    const struct watch_owner *o = watch_owner_find(t, owner); /* freed with its last watch */
     struct watch_owner *dropped = NULL;
 
     for (uint32_t place = o == NULL ? 0 : o->watches.first, next; place != 0; place = next) {
@@ -423,9 +400,9 @@ void watch_drop_if(struct watch_table *t, uint64_t owner,
         if (dropped == NULL) dropped = dropped_owner_new(t, o);
         leave_owner_and_run(t, place);
         w->owner = dropped;
-        w->next[OF_OWNER] = 0;
+        dropped->parked += w->parked;
         dropped->count++;
-        list_add(t, &dropped->watches, place, OF_OWNER);
+        watch_list_add(t, &dropped->watches, place, OF_OWNER);
     }
 }
 
@@ -516,7 +493,10 @@ void watch_table_check(const struct watch_table *t)
 
             of_paths += list_count(t, &p->watches, OF_PATH);
             trees += p->tree;
-            CHECK(p->watches.first != 0);
+            CHECK(p->watches.first != 0 || p->backlog != NULL);
+            if (p->backlog == NULL) continue;
+            CHECK(list_count(t, &p->backlog->watches, OF_PATH) == p->backlog->count);
+            of_paths += p->backlog->count;
         }
     }
     LIST_EACH(at, &t->dropped) of_paths -= CONTAINER_OF(at, struct watch_owner, dropped)->count;

@@ -7,24 +7,24 @@
  * event costs one look for the path and one for each of those above it, however many
  * watches there are elsewhere.
  *
- * RUNS  A watch that is not live belongs to a run: watches that go through the log together.
- * It is passed over by live transactions; those of the log fire it when its run is at hand.
- * A run whose watches have become live may have a walk (walk.h): it hears of what the walk
- * has passed only, since the rest is still to be read.
+ * PARKING  A watch that must not hear live transactions is parked, and then costs them nothing. Its
+ * path only records which transactions hit it. A watch is parked in three cases:
  *
- * BUDGET  Of each watch is known how much live events came to since its owner had read all,
- * as watch_owner_read() says. What would be more than WATCH_UNREAD_MAX is marked `too_much`.
+ *     its owner is behind        the caller deferred a transaction; WATCH_FIRE_OWNER fires it later
+ *     its run is not live        it resumes from the log with the run's other watches: WATCH_FIRE_RUNS
+ *     it is queued               its snapshot has not begun
  *
- * WORK  is counted in steps, of about 30 ns each. An owner's steps for a transaction are known
- * before they are taken. If the owner cannot afford them, each of its watches on the affected paths
- * fires once, marked `too_much`, or fails its run. Unless it has a walk, it has then gone.
- * No other owner's watch is affected.
+ * A live run may have a walk (walk.h). Its watch then hears only of paths that the walk has passed.
+ *
+ * STEPS  A step is about 30 ns. An owner's steps for a transaction are known before they are taken.
+ * Beyond WATCH_OWNER_STEPS_MAX, its watches on the affected paths end instead: each fires once, marked
+ * `too_much`, or fails its run.
  *
  * Not here: reading the log, bytes of the wire, what becomes of it (feed.h). Pure.
  *
  * Invariants: W1 an id is armed at most once per owner. W2 firings of one owner come in the
  * order of events; of one event, those on its path before those on the trees above it, each
- * in the order of arming. W3 a watch that is armed once fires for one event and has gone when
+ * in the order in which they became live. W3 a watch that is armed once fires for one event and has gone when
  * watch_fire() tells of it. W4 a watch fires for exactly what it was armed for. */
 #ifndef CORE_WATCH_WATCH_H
 #define CORE_WATCH_WATCH_H
@@ -42,17 +42,14 @@ enum watch_what {
 };
 
 enum {
-    WATCH_UNREAD_UNIT = 64,
-    WATCH_UNREAD_MAX = LIMIT(1 << 20, 16 << 10), /* bytes; a single event may be more */
-    WATCH_STEP_BYTES = 32,     /* of a path or a message that count as one step */
-    WATCH_DELIVERY_STEPS = 8,  /* for each owner and transaction */
-    /* Of one owner in one transaction. It bounds the memory for firings. */
+    WATCH_STEP_BYTES = 32,    /* of a path or a message that count as one step */
+    WATCH_DELIVERY_STEPS = 8, /* for each owner and transaction */
+    /* Of one owner in one transaction. It bounds the memory for firings, and their message. */
     WATCH_OWNER_STEPS_MAX = 1 << 20,
-    /* An owner that cannot afford a transaction gets this many firings at a time. */
-    WATCH_REFUSED_MAX = 16384,
-    WATCH_MANY_HIT = 64,
-    WATCH_END_VISITS = 4, /* take as long as ending one watch */
-    WATCH_FEW = 8,        /* ending these is cheaper than evicting their owner */
+    /* A path remembers this many ranges of zxids for its parked watches, and all paths this many
+     * bytes. Older ranges are merged, which only makes catching up read more of the log. */
+    WATCH_RANGES_MAX = LIMIT(1024, 4),
+    WATCH_RANGE_BYTES_MAX = 32 << 20,
 };
 
 struct watch_run {
@@ -72,6 +69,7 @@ struct watch_spec {
     bool value;     /* the owner wants the data: told with each firing */
     bool filtered;  /* watch_table.hides sees its events first */
     bool queued;    /* it hears nothing until watch_dequeue() */
+    bool is_behind; /* only in results: it is parked because its owner is behind */
     uint64_t since; /* the owner has seen up to this zxid: nothing up to it is fired */
     struct watch_run *run; /* NULL: live */
     /* A sum of watch_weight() that the table keeps current; NULL: none. The owner's first watch
@@ -91,7 +89,7 @@ struct watch_firing {
     uint32_t event; /* its index in the changes */
     bool value;
     bool once;     /* the watch has gone */
-    bool too_much; /* with what the owner has not read of this watch */
+    bool too_much; /* the watch ends instead of firing */
     bool tree;      /* of a watch of a TREE */
     uint64_t since; /* the owner has seen up to this zxid without it */
 };
@@ -114,15 +112,10 @@ struct watch_table {
     size_t path_bytes;         /* of all paths, each counted once */
     size_t trees;              /* paths with watches of trees */
     size_t tree_len_max;       /* none of them is longer */
+    size_t range_bytes;        /* of all backlogs */
     struct buf hits, hit_paths, found, groups, members, cursors, firings; /* watch_fire.c */
-    /* Charges an owner that has `watches` watches. False: it cannot pay. NULL: all is free. */
-    bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
-    /* True: the event must not fire, and so use up, a filtered watch. It charges its own work. */
+    /* True: the event must not fire, and so use up, a filtered watch. */
     bool (*hides)(uint64_t owner, struct bytes path);
-    /* Before a live transaction fires at least WATCH_MANY_HIT watches of one owner, or ends some of
-     * more than WATCH_FEW for lack of budget. True: it has dropped the owner instead. May be NULL. */
-    bool (*evicts)(uint64_t owner, uint32_t visits);
-    void *afford_ctx;
 };
 
 /* Empties work space, and frees it if one large transaction has inflated it. */
@@ -154,8 +147,11 @@ void watch_reclaim(struct watch_table *t, size_t watches_max);
  * `path` (borrowed), `what`, `value` and `run`. False if none is queued. */
 bool watch_dequeue(struct watch_table *t, uint64_t owner, struct watch_spec *spec);
 
-/* The owner has read all that it was told. */
-void watch_owner_read(struct watch_table *t, uint64_t owner);
+/* Makes the owner's parked watches live, except those that are queued or in a run that is not live. */
+void watch_unpark(struct watch_table *t, uint64_t owner);
+/* No transaction above `zxid` and below the result has hit a watch that watch_unpark() would make live.
+ * UINT64_MAX: none has at all. It visits the owner's watches. */
+uint64_t watch_next_hit(const struct watch_table *t, uint64_t owner, uint64_t zxid);
 
 size_t watch_count(const struct watch_table *t);
 size_t watch_count_of(const struct watch_table *t, uint64_t owner);
@@ -165,7 +161,7 @@ typedef void (*watch_each_fn)(void *ctx, uint64_t owner, struct bytes path);
 void watch_each(const struct watch_table *t, watch_each_fn each, void *ctx);
 
 /* A run, held by the caller until it is let go: its watches, if there are any, are live from
- * then on. */
+ * the next watch_unpark(). */
 struct watch_run *watch_run_new(void);
 void watch_run_let_go(struct watch_run *run);
 /* Ends the watches of a run, which are all of that owner, and those of its other failed runs. */
@@ -175,10 +171,26 @@ void watch_run_drop(struct watch_table *t, uint64_t owner, struct watch_run *run
 typedef void (*watch_fire_fn)(void *ctx, uint64_t owner, uint64_t zxid,
                               const struct changes *changes,
                               const struct watch_firing *firings, size_t count);
-/* A transaction: one that was applied just now, or (`replay`) one of the log, for the runs
- * that are at hand. Returns the steps that it took. */
-uint64_t watch_fire(struct watch_table *t, const struct changes *changes, uint64_t zxid,
-                    bool replay, watch_fire_fn each, void *ctx);
+
+enum watch_audience {
+    WATCH_FIRE_LIVE,  /* the transaction was applied just now */
+    WATCH_FIRE_RUNS,  /* it is from the log, for the runs that are at hand */
+    WATCH_FIRE_OWNER, /* it is from the log, for one owner that is behind */
+};
+
+struct watch_delivery {
+    enum watch_audience audience;
+    uint64_t owner; /* for WATCH_FIRE_OWNER */
+    const struct changes *changes;
+    uint64_t zxid;
+    /* Asked before an owner's watches fire, with the steps and about the bytes of its events. True:
+     * they do not fire, and a live transaction parks them. May be NULL. */
+    bool (*defers)(void *ctx, uint64_t owner, uint64_t steps, size_t bytes);
+    watch_fire_fn each;
+    void *ctx;
+};
+/* Returns the steps that it took. */
+uint64_t watch_fire(struct watch_table *t, const struct watch_delivery *d);
 
 /* W1 and the counts; for tests. */
 void watch_table_check(const struct watch_table *t);

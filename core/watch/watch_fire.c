@@ -1,9 +1,10 @@
 /* What a transaction fires. Only the last of three passes multiplies watches by events. It does
- * so for one owner at a time, and only if that owner can afford it.
+ * so for one owner at a time, and only if the caller does not defer that owner.
  *
  *     1. Each event finds the watched paths that it hits.
  *     2. The watches of those paths are grouped by owner, which gives each owner's cost.
  *     3. An owner's watches are merged with the hits of their paths into firings. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/check.h"
@@ -21,7 +22,7 @@ struct hit_path {
     struct watch_path *path; /* only until pass 2 ends */
     uint32_t first, last, count;
     uint32_t above; /* of a tree: the hit path of the nearest watched tree around it */
-    size_t bytes; /* of the events' paths */
+    size_t bytes, data_bytes; /* of the events' paths and values */
 };
 
 struct found { /* watches of one owner and path, in adjacent places */
@@ -34,8 +35,8 @@ struct group {
     uint64_t handle;
     struct watch_owner *owner; /* only until pass 2 ends */
     uint32_t first, last;
-    uint32_t hit_watches;
     uint64_t steps;
+    size_t bytes, data_bytes;
     size_t watches; /* all that the owner has */
 };
 
@@ -46,12 +47,8 @@ struct cursor { /* one path of the current owner */
 
 struct matching {
     struct watch_table *t;
-    const struct changes *changes;
-    uint64_t zxid;
-    bool replay;
+    const struct watch_delivery *d;
     uint64_t steps;
-    watch_fire_fn each;
-    void *ctx;
 };
 
 #define ITEMS(buf, type) ((type *) (void *) (buf).ptr)
@@ -87,19 +84,19 @@ static unsigned concerned(const struct event *e)
     return WATCH_DATA | WATCH_CHILDREN | WATCH_TREE;
 }
 
-static bool is_replaying(const struct watch *w)
-{
-    return w->run != NULL && !w->run->live;
-}
-
 /* Whether it is the watch's turn to hear of this transaction. */
-static bool listens(const struct watch *w, const struct matching *m)
+static inline bool listens(const struct watch *w, const struct matching *m)
 {
-    const struct watch_run *run = w->run;
-
-    if (m->zxid <= w->since || w->queued) return false;
-    if (!is_replaying(w)) return !m->replay;
-    return m->replay && run->now && !run->failed;
+    if (m->d->zxid <= w->since) return false;
+    switch (m->d->audience) {
+    case WATCH_FIRE_RUNS:
+        return watch_is_resuming(w) && w->run->now && !w->run->failed;
+    case WATCH_FIRE_OWNER:
+        return w->owner->handle == m->d->owner && watch_is_behind(w);
+    case WATCH_FIRE_LIVE:
+        break;
+    }
+    return true;
 }
 
 static const struct walk *walk_of(const struct watch *w)
@@ -112,7 +109,7 @@ static const struct walk *walk_of(const struct watch *w)
 static void path_hit(const struct matching *m, struct watch_path *p, uint32_t event)
 {
     struct watch_table *t = m->t;
-    const struct event *e = changes_at(m->changes, event);
+    const struct event *e = changes_at(m->d->changes, event);
 
     if (p == NULL || (p->what & concerned(e)) == 0) return;
     buf_put(&t->hits, &(struct hit){ .event = event }, sizeof(struct hit));
@@ -129,6 +126,7 @@ static void path_hit(const struct matching *m, struct watch_path *p, uint32_t ev
     if (h->count++ > 0) hit_at(t, h->last)->next = link;
     h->last = link;
     h->bytes += e->path.len;
+    h->data_bytes += e->data.len;
 }
 
 /* `above` is a prefix of `path`, or NULL. If an earlier event has shown that it is a prefix of `p`
@@ -194,7 +192,7 @@ static void trees_hit(struct matching *m, struct bytes path, uint32_t event)
 
 static void event_hit(struct matching *m, uint32_t event)
 {
-    const struct event *e = changes_at(m->changes, event);
+    const struct event *e = changes_at(m->d->changes, event);
 
     m->steps += 1 + e->path.len / WATCH_STEP_BYTES;
     path_hit(m, watch_path_find(m->t, e->path, watch_hash_path(m->t, e->path, false), false), event);
@@ -214,13 +212,6 @@ static struct group *group_of(struct watch_table *t, struct watch_owner *o)
     return &ITEMS(t->groups, struct group)[o->group - 1];
 }
 
-static uint64_t steps_of(const struct watch *w, const struct hit_path *h,
-                         const struct matching *m)
-{
-    if (w->once || !listens(w, m)) return 1;
-    return h->count + (walk_of(w) == NULL ? 0 : h->bytes / WATCH_STEP_BYTES);
-}
-
 static void found_add(struct watch_table *t, struct group *g, uint32_t place, uint32_t hit)
 {
     if (g->first != 0 && found_at(t, g->last)->end == place && found_at(t, g->last)->hit == hit) {
@@ -235,45 +226,103 @@ static void found_add(struct watch_table *t, struct group *g, uint32_t place, ui
     g->last = link;
 }
 
-/* A live transaction also charges for the watches that it passes over, because it cannot wait.
- * A replay can, and must not cost the owners of other watches anything. The first watch pays for
- * the path's hits even if it does not listen, or nested ones could multiply the events for free. */
+/* An event is sent once, however many watches of the owner it fires. */
+static inline void group_add(struct matching *m, uint32_t place, const struct hit_path *h)
+{
+    const struct watch *w = watch_at(m->t, place);
+    struct group *g = group_of(m->t, w->owner);
+
+    if (g->first == 0 || found_at(m->t, g->last)->hit != h->first)
+        g->bytes += h->bytes + h->count * WATCH_STEP_BYTES;
+    if (w->value && h->data_bytes > g->data_bytes) g->data_bytes = h->data_bytes;
+    found_add(m->t, g, place, h->first);
+    if (w->once) g->steps++;
+    else g->steps += h->count + (walk_of(w) == NULL ? 0 : h->bytes / WATCH_STEP_BYTES);
+}
+
 static void path_group(struct matching *m, const struct hit_path *h)
 {
     struct watch_table *t = m->t;
-    uint32_t unpaid_hits = h->count;
+    struct watch_backlog *backlog = h->path->backlog;
+    uint32_t place = backlog == NULL ? 0 : backlog->watches.first;
 
     h->path->hit = 0;
-    for (uint32_t place = h->path->watches.first, next; place != 0; place = next) {
-        struct watch *w = watch_at(t, place);
+    if (m->d->audience == WATCH_FIRE_LIVE) {
+        if (backlog != NULL) watch_backlog_note(t, backlog, m->d->zxid);
+        place = h->path->watches.first;
+    }
+    for (uint32_t next; place != 0; place = next) {
+        const struct watch *w = watch_at(t, place);
 
         next = w->next[OF_PATH];
         m->steps++;
-        if (watch_has_ended(w)) { /* nobody would pay for passing it again */
-            watch_set_aside(t, place);
-            continue;
-        }
-        if (m->replay && !listens(w, m)) continue;
-        struct group *g = group_of(t, w->owner);
-
-        found_add(t, g, place, h->first);
-        g->hit_watches++;
-        g->steps += steps_of(w, h, m) + (listens(w, m) ? 0 : unpaid_hits);
-        unpaid_hits = 0;
+        if (watch_has_ended(w)) watch_set_aside(t, place);
+        else if (listens(w, m)) group_add(m, place, h);
     }
 }
 
-/* --- pass 3: firings --- */
+struct own_watch {
+    uint32_t hit_path, order, place;
+};
 
-/* Counts an event as unread; false, and it is not counted: that would be too much. */
-static bool unread_add(struct watch *w, size_t units)
+static int compare_own(const void *first, const void *second)
 {
-    const size_t max = WATCH_UNREAD_MAX / WATCH_UNREAD_UNIT;
+    const struct own_watch *a = first, *b = second;
 
-    if (w->unread + units > max && w->unread > 0) return false;
-    w->unread = (uint16_t) (units < max ? w->unread + units : max);
-    return true;
+    if (a->hit_path != b->hit_path) return a->hit_path < b->hit_path ? -1 : 1;
+    return (a->order > b->order) - (a->order < b->order);
 }
+
+/* The same as path_group() for all paths, but without visiting the watches of other owners. */
+static void owner_group(struct matching *m, const struct watch_owner *o)
+{
+    struct watch_table *t = m->t;
+    struct hit_path *paths = ITEMS(t->hit_paths, struct hit_path);
+    uint32_t count = 0;
+
+    buf_clear(&t->members);
+    for (uint32_t at = o->watches.first; at != 0; at = watch_at(t, at)->next[OF_OWNER]) {
+        const struct watch *w = watch_at(t, at);
+
+        if (w->path->hit == 0 || !listens(w, m)) continue;
+        buf_put(&t->members, &(struct own_watch){ w->path->hit - 1, count++, at },
+                sizeof(struct own_watch));
+    }
+    struct own_watch *own = ITEMS(t->members, struct own_watch);
+
+    if (count > 1) qsort(own, count, sizeof *own, compare_own);
+    for (uint32_t i = 0; i < count; i++) group_add(m, own[i].place, &paths[own[i].hit_path]);
+    for (uint32_t i = 0; i < COUNT(t->hit_paths, struct hit_path); i++) paths[i].path->hit = 0;
+    m->steps += o->count;
+}
+
+static size_t parked_on_hit_paths(const struct watch_table *t)
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < COUNT(t->hit_paths, struct hit_path); i++) {
+        const struct watch_backlog *b = ITEMS(t->hit_paths, struct hit_path)[i].path->backlog;
+
+        count += b == NULL ? 0 : b->count;
+    }
+    return count;
+}
+
+static void groups_gather(struct matching *m)
+{
+    struct watch_table *t = m->t;
+    const struct watch_owner *o =
+        m->d->audience == WATCH_FIRE_OWNER ? watch_owner_find(t, m->d->owner) : NULL;
+
+    if (o != NULL && o->count < parked_on_hit_paths(t)) {
+        owner_group(m, o);
+        return;
+    }
+    for (uint32_t i = 0; i < COUNT(t->hit_paths, struct hit_path); i++)
+        path_group(m, &ITEMS(t->hit_paths, struct hit_path)[i]);
+}
+
+/* --- pass 3: firings --- */
 
 static inline void firing_add(struct watch_table *t, uint32_t place, uint32_t event,
                               bool too_much)
@@ -292,7 +341,6 @@ struct fired_event { /* what is the same for all its watches */
     uint32_t index;
     unsigned concerned;
     struct bytes path;
-    size_t units[2]; /* as unread, without and with the value */
 };
 
 /* False: the watch fires no more in this transaction. */
@@ -303,10 +351,9 @@ static bool member_fire(const struct matching *m, uint32_t place, const struct f
     if ((w->what & e->concerned) == 0) return true;
     if (walk_of(w) != NULL && !walk_has_passed(walk_of(w), e->path)) return true;
     if (w->filtered && m->t->hides(w->owner->handle, e->path)) return true;
-    const bool too_much = !m->replay && !unread_add(w, e->units[w->value]);
-    const bool stays = !too_much && !w->once;
+    const bool stays = !w->once;
 
-    firing_add(m->t, place, e->index, too_much);
+    firing_add(m->t, place, e->index, false);
     return stays;
 }
 
@@ -315,13 +362,11 @@ static bool cursor_fire(const struct matching *m, struct cursor *c)
 {
     uint32_t *members = ITEMS(m->t->members, uint32_t), kept = c->begin;
     const struct hit *hit = hit_at(m->t, c->hit);
-    const struct event *e = changes_at(m->changes, hit->event);
+    const struct event *e = changes_at(m->d->changes, hit->event);
     const struct fired_event fired = {
         .index = hit->event,
         .concerned = concerned(e),
         .path = e->path,
-        .units = { 1 + e->path.len / WATCH_UNREAD_UNIT,
-                   1 + (e->path.len + e->data.len) / WATCH_UNREAD_UNIT },
     };
 
     for (uint32_t i = c->begin; i < c->end; i++) {
@@ -350,9 +395,7 @@ static void member_add(const struct matching *m, uint32_t place, uint32_t hit)
     struct watch *w = watch_at(t, place);
     const uint32_t at = COUNT(t->members, uint32_t), cursors = COUNT(t->cursors, struct cursor);
 
-    if (watch_has_ended(w) || !listens(w, m)) return; /* a callback may have ended it */
-    if (w->reading != w->owner->reading) w->unread = 0;
-    w->reading = w->owner->reading;
+    if (watch_has_ended(w)) return; /* a callback may have ended it */
     buf_put(&t->members, &place, sizeof place);
     if (cursors > 0 && ITEMS(t->cursors, struct cursor)[cursors - 1].hit == hit)
         ITEMS(t->cursors, struct cursor)[cursors - 1].end++;
@@ -389,81 +432,74 @@ static inline void firings_deliver(struct matching *m, const struct group *g)
 
     if (t->firings.len == 0) return;
     m->steps += WATCH_DELIVERY_STEPS;
-    m->each(m->ctx, g->handle, m->zxid, m->changes, ITEMS(t->firings, struct watch_firing),
+    m->d->each(m->d->ctx, g->handle, m->d->zxid, m->d->changes, ITEMS(t->firings, struct watch_firing),
             COUNT(t->firings, struct watch_firing));
     buf_clear(&t->firings);
 }
 
-static void watch_refuse(const struct matching *m, uint32_t place, uint32_t event)
+static void watch_refuse(const struct matching *m, uint32_t place, uint32_t hit)
 {
-    struct watch_table *t = m->t;
-    struct watch *w = watch_at(t, place);
+    struct watch *w = watch_at(m->t, place);
 
-    if (watch_has_ended(w)) return;
-    if (is_replaying(w)) {
+    if (watch_is_resuming(w)) {
         w->run->failed = true;
-        if (!m->replay) watch_release(t, place); /* else watch_run_drop() follows, and is cheaper */
-    } else {
-        /* Ending it here saves a search by ID. A snapshot is the caller's to end. */
-        if (walk_of(w) == NULL) w->once = true;
-        firing_add(t, place, event, true);
+        return;
     }
+    /* Ending it here saves a search by ID. A snapshot is the caller's to end. */
+    if (walk_of(w) == NULL) w->once = true;
+    firing_add(m->t, place, hit_at(m->t, hit)->event, true);
 }
 
-/* All its watches on the hit paths end, so that they cost nothing in the next transaction. */
-static void group_refuse(struct matching *m, const struct group *g)
+static void watch_defer(const struct matching *m, uint32_t place, uint32_t hit)
 {
-    struct watch_table *t = m->t;
+    (void) hit;
+    watch_park(m->t, place);
+    watch_backlog_note(m->t, watch_at(m->t, place)->path->backlog, m->d->zxid);
+}
 
-    for (uint32_t link = g->first; link != 0; link = found_at(t, link)->next) {
-        const struct found *f = found_at(t, link);
+static void group_each(const struct matching *m, const struct group *g,
+                       void (*each)(const struct matching *m, uint32_t place, uint32_t hit))
+{
+    for (uint32_t link = g->first; link != 0; link = found_at(m->t, link)->next) {
+        const struct found *f = found_at(m->t, link);
 
         for (uint32_t place = f->watch; place < f->end; place++) {
-            watch_refuse(m, place, hit_at(t, f->hit)->event);
-            if (COUNT(t->firings, struct watch_firing) == WATCH_REFUSED_MAX) firings_deliver(m, g);
+            if (!watch_has_ended(watch_at(m->t, place))) each(m, place, f->hit);
         }
     }
 }
 
-static bool is_affordable(const struct watch_table *t, const struct group *g)
+static void group_serve(struct matching *m, const struct group *g)
 {
-    if (g->steps > WATCH_OWNER_STEPS_MAX && g->steps > g->watches) return false;
-    return t->afford == NULL || t->afford(t->afford_ctx, g->handle, g->steps, g->watches);
-}
+    const struct watch_delivery *d = m->d;
 
-static bool is_evicted(const struct matching *m, const struct group *g, uint32_t visits)
-{
-    return !m->replay && m->t->evicts != NULL && m->t->evicts(g->handle, visits);
+    if (d->defers != NULL && d->defers(d->ctx, g->handle, g->steps + WATCH_DELIVERY_STEPS,
+                                       g->bytes + g->data_bytes)) {
+        if (d->audience == WATCH_FIRE_LIVE) group_each(m, g, watch_defer);
+        return;
+    }
+    if (g->steps <= WATCH_OWNER_STEPS_MAX || g->steps <= g->watches) group_fire(m, g);
+    else group_each(m, g, watch_refuse);
+    firings_deliver(m, g);
 }
 
 static void groups_fire(struct matching *m)
 {
-    struct watch_table *t = m->t;
-    const struct group *groups = ITEMS(t->groups, struct group);
-    const uint32_t count = COUNT(t->groups, struct group);
+    const struct group *groups = ITEMS(m->t->groups, struct group);
+    const uint32_t count = COUNT(m->t->groups, struct group);
 
     for (uint32_t i = 0; i < count; i++) groups[i].owner->group = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct group *g = &groups[i];
-
-        if (g->hit_watches >= WATCH_MANY_HIT && is_evicted(m, g, g->hit_watches)) continue;
-        if (is_affordable(t, g)) group_fire(m, g);
-        else if (g->watches <= WATCH_FEW || !is_evicted(m, g, g->hit_watches * WATCH_END_VISITS))
-            group_refuse(m, g);
-        firings_deliver(m, g);
-    }
+    for (uint32_t i = 0; i < count; i++) group_serve(m, &groups[i]);
 }
 
-uint64_t watch_fire(struct watch_table *t, const struct changes *changes, uint64_t zxid,
-                    bool replay, watch_fire_fn each, void *ctx)
+uint64_t watch_fire(struct watch_table *t, const struct watch_delivery *d)
 {
-    struct matching m = { t, changes, zxid, replay, 0, each, ctx };
+    struct matching m = { t, d, 0 };
 
     if (t->count == 0) return 0;
-    for (uint32_t i = 0; i < changes_count(changes); i++) event_hit(&m, i);
+    for (uint32_t i = 0; i < changes_count(d->changes); i++) event_hit(&m, i);
     if (t->hits.len == 0) return m.steps;
-    for (uint32_t i = 0; i < COUNT(t->hit_paths, struct hit_path); i++)
-        path_group(&m, &ITEMS(t->hit_paths, struct hit_path)[i]);
+    groups_gather(&m);
     groups_fire(&m);
     watch_space_clear(&t->hits);
     watch_space_clear(&t->firings);

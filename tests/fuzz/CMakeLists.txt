@@ -51,7 +51,7 @@ if(TIDELOCK_FUZZ_COST)
   set_source_files_properties(${PROJECT_SOURCE_DIR}/core/base/hash.c ${PROJECT_SOURCE_DIR}/core/base/hash_avx2.c
                               TARGET_DIRECTORY tl_base PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize-coverage=trace-pc")
   target_link_options(${fuzzer} PRIVATE -no-pie LINKER:--wrap=check_failed,--wrap=txn_encode,--wrap=job_new,--wrap=job_free # cost/oracles.c
-    LINKER:--wrap=conn_flushed # cost/oracles.c
+    LINKER:--wrap=out_flush_piece # cost/oracles.c
     LINKER:--wrap=kv_delete,--wrap=kv_take,--wrap=kv_take_sized # cost/deletions.c
     LINKER:--wrap=driver_read_ahead # cost/cold_reads.c
     LINKER:--wrap=node_read,--wrap=node_find # cost/counters.c

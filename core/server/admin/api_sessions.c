@@ -161,7 +161,7 @@ static void put_client(struct buf *out, const struct admin *a, struct conn *c)
     json_text(out, "wire", bytes_str(c->wire->name));
     json_number(out, "connected_ms", (int64_t) (uv_now(a->loop) - c->opened_ms));
     json_number(out, "requests", (int64_t) c->asked_count);
-    json_number(out, "work", (int64_t) c->work);
+    json_number(out, "work", (int64_t) conn_spent_us(c));
     json_number(out, "sent_bytes", (int64_t) c->out.written);
     json_number(out, "unread_bytes", (int64_t) out_queued(&c->out));
     json_number(out, "watches", (int64_t) watches_count(c));

@@ -1,6 +1,7 @@
 #include "core/server/clients/acl_reads.h"
 
 #include "core/base/check.h"
+#include "core/server/clients/event_acls.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/tree/path.h"
@@ -105,13 +106,15 @@ enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uin
 {
     const struct service *s = c->service;
     struct node n;
-    bool found = node_find(driver_view(s->driver), e->path, &n);
 
     meter_add(c, METER_NODE_STEPS / 2);
-    if (!s->feed.is_replaying) {
-        found |=
-            deletions_find(&driver_queries(s->driver)->machine->deletions, e->path, &n);
-    } else if (!found || n.czxid >= zxid || n.aversion != 0) {
+    if (s->feed.audience != WATCH_FIRE_RUNS) {
+        n = (struct node){ .acl = event_acl(s, e, zxid) };
+        return conn_acl_hides(c, e->path, &n) ? ACL_HIDES : ACL_SHOWS;
+    }
+    const bool found = node_find(driver_view(s->driver), e->path, &n);
+
+    if (!found || n.czxid >= zxid || n.aversion != 0) {
         /* The node that is there now may not be the event's, or may have had another ACL. */
         const bool is_creation = found && n.czxid == zxid && n.aversion == 0 &&
                                  e->kind == EVENT_CREATED &&

@@ -425,8 +425,8 @@ void audit_log_turn(struct service *s)
     if (s->config->access != ACCESS_OPEN) s->denials.now_ms = clock_ms(CLOCK_REALTIME);
     if (a->files == NULL) return;
     audit_files_note_disk(a->files, driver_disk_full(s->driver));
-    if (a->turn != s->shares.turn) a->turn_bytes = 0;
-    a->turn = s->shares.turn;
+    if (a->turn != s->iteration) a->turn_bytes = 0;
+    a->turn = s->iteration;
     if (audit_log_again(s)) {
         tell_due(s, BYTES_A_TURN);
         /* With bytes left, nothing is due. */

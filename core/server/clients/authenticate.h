@@ -38,8 +38,7 @@ uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,
  *                  the connection closes.
  *     otherwise    ERR_TLS_REQUIRED, ERR_BAD_KEY or ERR_BUSY (admission.h). The handler
  *                  sends the error with `*why`, and the connection then closes.
- *
- * A handler that allows a second handshake must first call query_queue_give_back(). */
+ * */
 int auth_hello(struct conn *c, struct bytes key, const char **why);
 void auth_sweep(struct conn *c, uint64_t now_ms);
 

@@ -14,17 +14,15 @@ static void on_closed(uv_handle_t *handle)
 {
     struct conn *c = handle->data;
 
-    pulse_check(&c->service->pulse);
     if (c->service->sweep_next == &c->member) c->service->sweep_next = c->member.next;
     list_remove(&c->member);
-    list_remove(&c->wake);
-    open_queue_withdraw(&c->service->opens, &c->opening);
     c->service->conns_count--;
     counters.sent_bytes += c->out.written - c->sent_counted;
     c->service->in_bytes -= c->in_counted;
     if (c->wire->conn_close != NULL) c->wire->conn_close(c);
     tls_accept_fini(&c->tls_accept);
     out_fini(&c->out);
+    held_output_clear(&c->held);
     buf_fini(&c->in);
     free(c->parting);
     free(c);
@@ -34,13 +32,15 @@ void conn_close(struct conn *c)
 {
     if (c->closing) return;
     c->closing = true;
-    c->service->reads.time.later_us += CONN_FREE_US;
     c->protocol_listener->clients -= c->greeted;
     c->protocol_listener->jobs -= c->jobs;
-    open_queue_withdraw(&c->service->opens, &c->opening);
     c->service->in_bytes -= c->in_counted;
     c->in_counted = 0;
     c->service->on_conn_close(c);
+    scheduler_cancel(c->service->scheduler, &c->work);
+    scheduler_cancel(c->service->scheduler, &c->renewal);
+    scheduler_cancel(c->service->scheduler, &c->feed);
+    scheduler_cancel(c->service->scheduler, &c->flush);
     c->service->out_bytes -= c->out_counted; /* or another connection might be closed for it */
     c->out_counted = 0;
     tls_accept_close(&c->tls_accept);
@@ -77,12 +77,13 @@ void conn_shut_down_if_flushed(struct conn *c)
 
 /* The rest that comes in is read and dropped: closing on unread bytes would make the kernel
  * throw away what was said last. Thousands of connections can end together, so large output is
- * left to the regular flush, which has a budget. */
+ * left to the regular flush. Held responses are dropped, or they would pass their events. */
 void conn_part(struct conn *c)
 {
     if (c->closing || c->parting_ms != 0) return;
     c->parting_ms = uv_now(c->service->loop);
-    conn_spend(c, out_queued(&c->out));
+    held_output_clear(&c->held);
+    conn_wake(c); /* it reads on */
     if (out_unflushed(&c->out) <= OUT_SMALL_BYTES && out_flush(&c->out) != 0) conn_close(c);
     conn_shut_down_if_flushed(c);
     /* The next flush also holds what is left against the output limits. */
@@ -92,11 +93,21 @@ void conn_part(struct conn *c)
 void conn_send_close_reason(struct conn *c, const char *why)
 {
     log_line(LOG_DEBUG, "clients", "msg=\"connection closed\" why=\"%s\"", why);
+    c->is_notifying = true;
     if (c->wire->send_close_reason != NULL) c->wire->send_close_reason(c, why);
+    c->is_notifying = false;
     conn_part(c);
 }
 
 /* --- room --- */
+
+/* Connections that ask for much thus get equal parts, and leave enough for a new one. */
+static uint64_t share_of(uint64_t max, uint64_t used, uint64_t min)
+{
+    const uint64_t part = used < max ? (max - used) / SHARE_PART : 0;
+
+    return part > min ? part : min;
+}
 
 bool conn_has_room(const struct conn *c)
 {
@@ -106,8 +117,8 @@ bool conn_has_room(const struct conn *c)
     if (c->parting_ms != 0) return true; /* for what is read to be dropped */
     if (conn_awaits_key_check(c)) return false;
     if (c->ending || c->last != 0 || (c->one_by_one && c->jobs > 0)) return false;
-    if (asked >= CONN_JOBS_MAX || out_queued(&c->out) >= CONN_OUT_AIM) return false;
-    return asked < share_of(PENDING_COUNT_MAX, all->count, SHARE_JOBS_MIN) &&
+    if (asked >= CONN_JOBS_MAX || conn_output_bytes(c) >= CONN_OUT_AIM) return false;
+    return asked < share_of(PENDING_COUNT_MAX, all->count, CONN_JOBS_MIN) &&
            c->job_bytes - c->call_bytes <= share_of(PENDING_BYTES_MAX, all->bytes, 0);
 }
 
@@ -118,36 +129,31 @@ bool conn_has_call_room(const struct conn *c, size_t call_bytes)
     const struct jobs *all = &c->service->jobs;
 
     if (c->load.user != NULL) return true;
-    return c->calls < share_of(PENDING_COUNT_MAX, all->count, SHARE_JOBS_MIN) &&
+    return c->calls < share_of(PENDING_COUNT_MAX, all->count, CONN_JOBS_MIN) &&
            (call_bytes <= LOAD_SMALL_BYTES ||
             c->call_bytes <= share_of(PENDING_BYTES_MAX, all->bytes, 0));
 }
 
-bool conn_is_tired(struct conn *c, bool last)
+void conn_note_work(const struct conn *c, size_t bytes)
 {
-    const struct shares *all = &c->service->shares;
-    const bool turn_is_over = shares_are_over(all, last) && !load_is_modest(c);
-
-    if (!share_is_over(all, &c->share) && !turn_is_over && !load_is_tired(c)) return false;
-    conn_wake(c);
-    return true;
+    c->service->slice.unclocked_bytes += bytes;
 }
 
-void conn_spend(struct conn *c, size_t bytes)
+bool conn_slice_is_over(const struct conn *c)
 {
-    struct shares *all = &c->service->shares;
-    const uint32_t cost = share_spend(all, &c->share, bytes);
+    struct slice *slice = &c->service->slice;
 
-    c->work += cost;
-    if (c->load.user != NULL) share_of_user_spend(all, &c->load.user->turn, cost);
+    if (slice->unclocked_bytes >= CLOCK_EVERY_BYTES && !slice->is_over) {
+        slice->unclocked_bytes = 0;
+        slice->is_over = scheduler_should_yield(c->service->scheduler);
+    }
+    return slice->is_over;
 }
 
-/* Shared values count once the socket is full, because the connection may then be the last one
- * to hold them. A doomed connection counts too, because its close can be postponed. */
+/* A doomed connection counts too, because its close can be postponed. */
 void conn_count_output(struct conn *c)
 {
-    const size_t uncounted = c->out.busy ? 0 : c->out.shared_bytes;
-    const size_t bytes = c->closing ? 0 : out_queued(&c->out) - uncounted;
+    const size_t bytes = c->closing ? 0 : conn_output_bytes(c);
 
     c->service->out_bytes += bytes - c->out_counted;
     c->out_counted = bytes;
@@ -156,7 +162,8 @@ void conn_count_output(struct conn *c)
 
 struct buf *conn_out(struct conn *c)
 {
-    if (out_queued(&c->out) > CONN_OUT_MAX) conn_doom(c);
+    if (conn_output_bytes(c) > CONN_OUT_MAX) conn_doom(c);
+    if (c->is_behind && !c->is_notifying) return held_output_buf(&c->held, c->service->feed.zxid);
     return out_buf(&c->out);
 }
 

@@ -2,9 +2,7 @@
 #ifndef CORE_SERVER_CLIENTS_CONN_H
 #define CORE_SERVER_CLIENTS_CONN_H
 
-#include "core/server/clients/service_state.h"
-
-enum { CONN_FREE_US = 60 }; /* with TLS, at the end of the iteration in which it closes */
+#include "core/server/clients/held_output.h"
 
 void conn_close(struct conn *c); /* ends its jobs; the conn frees itself */
 /* The same, and counts and logs that the server closed it for this reason. */
@@ -39,19 +37,28 @@ bool conn_has_room(const struct conn *c);
 /* False: calls that wait have its share of all places or bytes; what else it asks goes on.
  */
 bool conn_has_call_room(const struct conn *c, size_t call_bytes);
-/* It has had its share of this turn, or all have; `last`: an `any` read is the next. It is
- * looked at again in the next turn then. */
-bool conn_is_tired(struct conn *c, bool last);
-void conn_spend(struct conn *c, size_t bytes);
-/* Handling its input may take milliseconds, so the read budget checks the clock before the next
- * read. The shares do not limit this work, because every connection may send one message. */
-static inline void conn_note_slow_input(const struct conn *c)
+
+/* Within a step, counts work by the size of its input or output. */
+void conn_note_work(const struct conn *c, size_t bytes);
+/* True: the step must return, and the connection continues in its next turn. */
+bool conn_slice_is_over(const struct conn *c);
+
+/* It waits for something that will not wake it, and tries again in a later iteration. */
+static inline void conn_retry(struct conn *c)
 {
-    time_budget_end_batch(&c->service->reads.time);
+    c->retries = true;
+    conn_wake(c);
 }
+
+static inline size_t conn_output_bytes(const struct conn *c)
+{
+    return out_queued(&c->out) + held_output_bytes(&c->held);
+}
+
 /* Updates what its output takes of the server's and its user's memory. */
 void conn_count_output(struct conn *c);
-/* To append a response to; dooms a connection that reads nothing. */
+/* To append a message to, behind the events that the connection has yet to get. Dooms a connection
+ * that reads nothing. */
 struct buf *conn_out(struct conn *c);
 
 #endif

@@ -6,69 +6,27 @@
 #include "core/server/clients/admission.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/buf_trim.h"
+#include "core/server/clients/conn_flush.h"
 #include "core/server/clients/dispatch.h"
-#include "core/server/clients/early_io.h"
 #include "core/server/clients/input_limit.h"
-#include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
 #include "core/server/net/counters.h"
+#include "core/server/net/socket_read.h"
 
 /* --- bytes in --- */
 
-static bool has_spent(const struct conn *c, struct bytes in)
-{
-    const struct shares *all = &c->service->shares;
-
-    /* Messages such as `ping` never wait, so their slices would add up beyond the turn. */
-    if (!load_is_tired(c))
-        return share_spent(all, &c->share) >=
-               (shares_are_over(all, false) ? SHARE_MODEST_COST : SHARE_SLICE_COST);
-    /* All connections that have not logged in share one account, and each must be able to leave it. */
-    if (!c->admission.admitted && c->work < SHARE_SMALL_BYTES / SHARE_UNIT_BYTES)
-        return false;
-    if (c->share.turn == all->turn) return true;
-    return load_is_overdrawn(c) &&
-           (c->wire->is_renewal == NULL || !c->wire->is_renewal(in));
-}
-
-/* When all have had their share one message is still looked at: it may be one that does not
- * wait (dispatch.c). What does, stands in the queue then. */
 static bool may_take(struct conn *c, struct bytes in)
 {
-    if (c->doomed || !conn_has_room(c) || !load_may_take(c, 0)) return false;
-    if (list_empty(&c->queued) && !has_spent(c, in)) return true;
-    return !conn_is_tired(c, false);
+    if (c->doomed || conn_slice_is_over(c) || !conn_has_room(c)) return false;
+    if (c->service->slice.only_renewals && !c->wire->is_renewal(in)) return false;
+    return load_may_take(c, 0);
 }
 
-/* The protocol is asked again at every wake, so its work is charged even if nothing is taken. */
 static bool protocol_waits(struct conn *c, struct bytes message)
 {
-    if (c->wire->must_wait == NULL) return false;
-    meter_begin(c->service);
-    const bool waits = c->wire->must_wait(c, message);
-    const uint64_t steps = meter_steps(c->service);
-
-    if (waits || steps >= SHARE_UNIT_BYTES) conn_spend(c, steps);
-    if (waits) load_note_active(c);
-    c->is_held = waits;
-    return waits;
-}
-
-/* Ends the user's turn even if its messages were not metered. The time of all its connections adds
- * up, because each may take less than a tick of the clock. */
-static void spend_cpu_time(struct conn *c, uint32_t *since_ms)
-{
-    struct service *s = c->service;
-    const uint32_t ms = meter_cpu_ms(&s->meter) - *since_ms;
-
-    if (ms == 0) return;
-    struct share *cpu =
-        c->load.user != NULL ? &c->load.user->input_cpu : &s->meter.input_cpu;
-
-    *since_ms += ms;
-    share_overdraw(&s->shares, cpu, ms);
-    if (cpu->spent >= METER_SLICE_CPU_MS) conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
+    c->is_held = c->wire->must_wait != NULL && c->wire->must_wait(c, message);
+    return c->is_held;
 }
 
 /* Finds the next message, if it is complete and may be taken now. Cutting can scan a million
@@ -92,30 +50,20 @@ static size_t messages_take(struct conn *c, struct bytes in)
 {
     size_t used = 0, len = 0;
 
-    meter_begin(c->service);
-    uint32_t cpu_ms = c->service->meter.began_cpu_ms;
-    struct user_load *tired = load_is_tired(c) ? c->load.user : NULL;
-    const uint64_t work = c->work;
-
     while (!c->closing && c->parting_ms == 0 && used < in.len && c->skips == 0) {
         const struct bytes rest = bytes_of(in.ptr + used, in.len - used);
 
         if (!may_take(c, rest)) break;
         const enum frame_result cut = cut_next(c, rest, &len);
         if (cut == FRAME_INCOMPLETE) break;
-        if (cut == FRAME_COMPLETE) conn_spend(c, len);
+        conn_note_work(c, REQUEST_WORK_BYTES + len);
         if (cut == FRAME_INVALID || !c->wire->take(c, bytes_of(rest.ptr, len))) {
             conn_part(c);
             break;
         }
-        if (conn_awaits_key_check(c) || c->load.defers_report) break; /* it comes again */
+        if (conn_awaits_key_check(c)) break; /* it comes again */
         used += len;
-        spend_cpu_time(c, &cpu_ms);
     }
-    spend_cpu_time(c, &cpu_ms);
-    /* Small messages are free, so that any number of renewals can pass. */
-    if (tired != NULL && c->work - work > SHARE_SMALL_BYTES / SHARE_UNIT_BYTES)
-        share_overdraw(&c->service->shares, &tired->overdraft, (uint32_t) (c->work - work));
     return c->parting_ms != 0 ? in.len : used;
 }
 
@@ -141,11 +89,13 @@ static void input_take(struct conn *c, struct bytes got)
 
     c->skips -= skipped;
     got = bytes_of(got.ptr + skipped, got.len - skipped);
-    if (c->in.len == 0) {
+    if (c->service->slice.conn != c) { /* it came with the end of a TLS handshake */
+        buf_put_bytes_raw(&c->in, got);
+        used = 0;
+    } else if (c->in.len == 0) {
         used = messages_take(c, got);
         if (used < got.len && !c->closing) buf_put(&c->in, got.ptr + used, got.len - used);
     } else {
-        conn_note_slow_input(c); /* a few bytes can complete a large message */
         buf_put_bytes_raw(&c->in, got);
         used = messages_take(c, buf_bytes(&c->in));
         buf_drop(&c->in, used);
@@ -156,84 +106,40 @@ static void input_take(struct conn *c, struct bytes got)
     input_left(c, used);
 }
 
-static void read_on(struct conn *c);
-
-/* Every readable connection is read once before any is read again, so one read must be cheap.
- * With the smallest TLS records, a kilobyte takes as long as a few requests. */
-static unsigned read_size(const struct conn *c)
-{
-    const bool is_stranger =
-        !c->admission.admitted && c->tls_accept.state == TLS_ACCEPT_OPEN;
-
-    if (is_stranger || load_is_overdrawn(c)) return SHARE_SMALL_BYTES;
-    return load_reads_little(c) ? SERVICE_READ_LITTLE_BYTES : SERVICE_READ_BYTES;
-}
-
-/* A TLS record takes about one unit of work. A few are part of a message's own cost. */
-static void spend_on_records(struct conn *c, uint64_t records)
-{
-    if (records <= SHARE_SMALL_BYTES / SHARE_UNIT_BYTES) return;
-    if (records > SHARE_USER_COST) load_note_many_records(c);
-    if (load_is_tired(c))
-        share_overdraw(&c->service->shares, &c->load.user->overdraft, (uint32_t) records);
-    conn_spend(c, records * SHARE_UNIT_BYTES);
-}
-
 static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
 {
-    struct conn *c = handle->data;
-
+    (void) handle;
     (void) size;
     counter_note_input();
-    pulse_check(&c->service->pulse);
-    const unsigned bytes = read_budget_take(&c->service->reads, &c->read_round)
-                               ? read_size(c)
-                               : load_early_read_bytes(c);
-
-    if (bytes == 0 && ++c->service->reads.unread == READ_BUDGET_POLL_SOCKETS)
-        pulse_end_polling();
-    /* For an empty buffer, libuv reports UV_ENOBUFS without reading. */
-    *buf = uv_buf_init((char *) c->service->read_buffer, bytes);
+    *buf = uv_buf_init(NULL, 0); /* libuv then reports UV_ENOBUFS without reading */
 }
 
-static void read_take(struct conn *c, ssize_t got, const uv_buf_t *buf)
+static void stop_polling(struct conn *c)
 {
-    if (got <= 0 || got > SERVICE_READ_LITTLE_BYTES) {
-        if (got == 0 || got == UV_ENOBUFS) return;
-        conn_note_slow_input(c);
-        if (got < 0) {
-            conn_close(c);
-            return;
-        }
-        /* The bytes may never become a message. Reading is 32 times cheaper than taking them. */
-        if (c->load.user != NULL) conn_spend(c, (size_t) got / SHARE_UNIT_BYTES);
-    }
-    counters.received_bytes += (size_t) got;
-    const uint64_t records = tls_accept_records(&c->tls_accept);
-
-    tls_accept_take(&c->tls_accept, bytes_of(buf->base, (size_t) got));
-    if (c->shaking && !c->closing) input_left(c, 0);
-    if (records > 0 && !c->closing)
-        spend_on_records(c, tls_accept_records(&c->tls_accept) - records);
+    c->reading = false;
+    (void) uv_read_stop(&c->stream); /* cannot fail */
 }
 
-/* The clock of the early reads: CPU time and disk waits, such as those for a user's key and rules. */
-static uint32_t input_clock_ms(struct service *s)
+static void wake_renewal(struct conn *c)
 {
-    const uint64_t waited_us = s->driver == NULL ? 0 : kv_waited_us(driver_view(s->driver));
-
-    return meter_cpu_ms(&s->meter) + (uint32_t) (waited_us / 1000);
+    if (c->load.user == NULL || c->wire->is_renewal == NULL) conn_wake(c);
+    else scheduler_wake(c->service->scheduler, &c->renewal);
 }
 
-static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
+/* A socket that is reported again still waits for its turn. Polling it further would slow the loop. */
+static void on_readable(uv_stream_t *stream, ssize_t code, const uv_buf_t *buf)
 {
     struct conn *c = stream->data;
-    const uint32_t began_ms = input_clock_ms(c->service);
 
-    read_take(c, got, buf);
-    const uint32_t took_ms = input_clock_ms(c->service) - began_ms;
-
-    if (took_ms > 0) load_charge_input(c->service, buf->len, took_ms);
+    (void) buf;
+    if (code != UV_ENOBUFS) {
+        conn_close(c);
+        return;
+    }
+    if (c->is_readable) stop_polling(c);
+    c->is_readable = true;
+    if (c->renewed_last) wake_renewal(c);
+    else conn_wake(c);
 }
 
 static void on_heard(void *ctx, struct bytes said)
@@ -242,7 +148,6 @@ static void on_heard(void *ctx, struct bytes said)
 
     c->heard_ms = uv_now(c->service->loop);
     input_take(c, said);
-    read_on(c);
 }
 
 static void on_no_tls(void *ctx, const char *why)
@@ -262,8 +167,9 @@ static void on_reads(void *ctx, bool reads)
     struct conn *c = ctx;
 
     c->shaking = !reads;
-    if (reads) input_left(c, 0);
-    read_on(c);
+    if (!reads) return;
+    input_left(c, 0);
+    conn_wake(c);
 }
 
 static void tls_accept_open(struct conn *c)
@@ -281,47 +187,144 @@ static void tls_accept_open(struct conn *c)
     tls_accept_init(&c->tls_accept);
 }
 
-/* Reads while there is room. A held message uses up every turn, and renewals must get past it. */
-static void read_on(struct conn *c)
+/* Renewals must get past a held message, so some input behind it is read. */
+static bool has_input_room(struct conn *c)
 {
+    if (c->closing || c->shaking || (c->is_held && c->in.len > REQUEST_BYTES_MAX))
+        return false;
+    return conn_has_room(c) && load_may_take(c, c->in.len);
+}
+
+static void poll_if_room(struct conn *c)
+{
+    const bool has_room = has_input_room(c);
+
     if (c->closing) return;
-    const size_t unlimited_bytes = c->is_held ? CONN_HELD_BYTES_MAX : 0;
-    /* Each resume may move all of the input. */
-    const bool is_backed_up = c->is_held && c->in.len > REQUEST_BYTES_MAX;
-    bool room = !c->shaking && !is_backed_up && conn_has_room(c) &&
-                load_may_take(c, c->in.len) &&
-                (c->in.len <= unlimited_bytes || !conn_is_tired(c, false));
-    if (room && !c->reading) {
-        c->reading = uv_read_start(&c->stream, on_buffer, on_read) == 0;
+    if (has_room && !c->reading && !c->is_readable) {
+        c->reading = uv_read_start(&c->stream, on_buffer, on_readable) == 0;
         c->heard_ms = c->message_ms = uv_now(c->service->loop);
         if (!c->reading) conn_close(c);
-    } else if (!room && c->reading) {
-        c->reading = false;
-        (void) uv_read_stop(&c->stream); /* cannot fail */
+    } else if (!has_room && c->reading) {
+        stop_polling(c);
     }
+}
+
+/* What a step reads and does not take counts toward SERVICE_IN_MAX, where connections are closed. */
+static size_t read_size(const struct conn *c)
+{
+    const struct service *s = c->service;
+
+    if (c->in.len >= LOAD_SMALL_BYTES && c->admission.admitted) return SERVICE_READ_BYTES;
+    if (s->slice.only_renewals || s->in_bytes > SERVICE_IN_MAX / SHARE_PART)
+        return LOAD_SMALL_BYTES;
+    return c->admission.admitted ? SERVICE_READ_BYTES : RPC_HELLO_BYTES_MAX;
+}
+
+static void read_once(struct conn *c)
+{
+    const size_t size = read_size(c);
+    const ssize_t got = socket_read(&c->stream, c->service->read_buffer, size);
+
+    c->is_readable = got == (ssize_t) size;
+    if (got < 0) conn_close(c);
+    if (got <= 0) return;
+    counters.received_bytes += (size_t) got;
+    tls_accept_take(&c->tls_accept, bytes_of(c->service->read_buffer, (size_t) got));
+    if (c->shaking && !c->closing) input_left(c, 0);
+    if (c->in.len == 0 || !c->admission.admitted) conn_note_work(c, (size_t) got);
+}
+
+/* A large message is read in one step if it is there, or many half-read ones would fill the memory. */
+static void input_continue(struct conn *c)
+{
+    enum { READS_MAX = 1 + RPC_BYTES_MAX / SERVICE_READ_BYTES };
+
+    if (c->in.len > 0 && conn_has_room(c)) {
+        const size_t used = messages_take(c, buf_bytes(&c->in));
+
+        buf_drop(&c->in, used);
+        if (c->wire->keep != NULL && c->in.len > 0 && c->skips == 0 && !c->closing)
+            c->wire->keep(c, &c->in);
+        input_left(c, used);
+    }
+    for (int reads = 0; c->is_readable && has_input_room(c); reads++) {
+        const bool awaits_ping = c->is_held && reads == 0;
+
+        if (c->service->slice.only_renewals && (reads > 0 || c->in.len > 0)) return;
+        c->service->slice.is_over |= reads == READS_MAX;
+        if (conn_slice_is_over(c) && !awaits_ping) return;
+        read_once(c);
+    }
+}
+
+/* --- steps --- */
+
+static void work(struct conn *c)
+{
+    if (c->doomed) conn_reject(c, "the client is not reading the server's responses");
+    if (c->ending && held_output_bytes(&c->held) == 0) conn_part(c);
+    if (c->closing) return;
+    dispatch_resume(c);
+    input_continue(c);
+    poll_if_room(c);
+}
+
+/* Returns true if the slice ended before the work. */
+static bool run_slice(struct conn *c, void (*run)(struct conn *c))
+{
+    struct slice *slice = &c->service->slice;
+
+    *slice = (struct slice){ .conn = c };
+    run(c);
+    slice->conn = NULL;
+    return slice->is_over;
+}
+
+static enum step_result work_step(struct work_source *source)
+{
+    struct conn *c = CONTAINER_OF(source, struct conn, work);
+
+    c->retries = false;
+    const bool has_more = run_slice(c, work);
+
+    if (c->retries) return STEP_LATER;
+    return has_more ? STEP_MORE : STEP_DONE;
 }
 
 void conn_resume(struct conn *c)
 {
-    pulse_check(&c->service->pulse);
-    if (c->doomed) {
-        conn_spend(c,
-                   CONN_FREE_US * SHARE_UNIT_BYTES); /* thousands can be doomed at once */
-        conn_reject(
-            c, "the client is not reading the server's responses, or has too many events");
-        return;
-    }
-    if (c->ending) conn_part(c);
-    if (c->closing) return;
-    /* Its snapshots may have paused at its user's output limit. */
-    if (c->feed_waits && c->load.user != NULL) watches_written(c);
-    dispatch_resume(c);
-    if (c->in.len > 0 && conn_has_room(c)) {
-        size_t used = messages_take(c, buf_bytes(&c->in));
-        buf_drop(&c->in, used);
-        input_left(c, used);
-    }
-    read_on(c);
+    if (c->feed_waits && c->feed.step(&c->feed) == STEP_MORE) watches_schedule(c);
+    if (run_slice(c, work)) conn_wake(c);
+}
+
+static void take_renewals(struct conn *c)
+{
+    c->service->slice.only_renewals = true;
+    input_continue(c);
+    if (c->in.len > 0 || c->is_readable) conn_wake(c);
+    poll_if_room(c);
+}
+
+static enum step_result renewal_step(struct work_source *source)
+{
+    (void) run_slice(CONTAINER_OF(source, struct conn, renewal), take_renewals);
+    return STEP_DONE;
+}
+
+/* Reads that waited for the events go at once, because the connection may soon be behind again. */
+static enum step_result feed_step(struct work_source *source)
+{
+    struct conn *c = CONTAINER_OF(source, struct conn, feed);
+    const bool was_behind = c->is_behind;
+    const enum step_result result = watches_step(c);
+
+    if (was_behind && !c->is_behind) (void) run_slice(c, dispatch_resume);
+    if (was_behind &&
+        (c->ending || !c->reading || !list_empty(&c->queued) || !list_empty(&c->confirmed)))
+        conn_wake(c);
+    if (out_unflushed(&c->out) >= (was_behind ? 1 : CONN_BULK_BYTES_AIM) && !c->out.busy)
+        conn_flush(c);
+    return result;
 }
 
 /* --- start --- */
@@ -356,7 +359,6 @@ void conn_accept(struct entrance *e)
     struct service *s = e->service;
     struct conn *c = mem_zalloc(sizeof *c + e->protocol_listener->wire->conn_bytes);
 
-    pulse_check(&s->pulse);
     c->service = s;
     c->wire = e->protocol_listener->wire;
     c->protocol_listener = e->protocol_listener;
@@ -365,19 +367,23 @@ void conn_accept(struct entrance *e)
     c->number = ++s->conns_ever;
     c->opened_ms = c->moved_ms = uv_now(s->loop);
     list_init(&c->member);
-    list_init(&c->wake);
-    list_init(&c->opening.link);
+    c->work = (struct work_source){ .step = work_step, .stage = STAGE_CLIENTS };
+    c->feed = (struct work_source){ .step = feed_step, .stage = STAGE_CLIENTS };
+    c->flush = (struct work_source){ .step = conn_flush_step, .stage = STAGE_CLIENTS };
+    c->renewal = (struct work_source){ .step = renewal_step,
+                                       .stage = STAGE_CLIENTS,
+                                       .account_id = ACCOUNT_SYSTEM };
+    load_assign(c, NULL);
     list_init(&c->queued);
     list_init(&c->started);
     list_init(&c->confirmed);
     list_init(&c->answered);
-    list_init(&c->queries);
     list_init(&c->sessions);
     list_init(&c->auxiliaries);
     lease_client_init(&c->leases);
     list_push(&s->conns, &c->member);
     stream_init(c, &e->stream);
-    out_init(&c->out, &c->stream, &s->dirties.arrived);
+    out_init(&c->out, &c->stream, &s->dirties);
     c->out.needs_last_record = c->wire->needs_last_record;
     tls_accept_open(c);
     auth_init(c);
@@ -392,63 +398,21 @@ void conn_accept(struct entrance *e)
     if (c->stream.type == UV_TCP) {
         (void) uv_tcp_nodelay(&c->tcp, 1); /* without it all works, only slower */
     }
-    read_on(c);
+    poll_if_room(c);
 }
 
-/* At its user's output limit, a client must read something between two sweeps. */
+/* While others wait for memory for output, a client must read something between two sweeps. */
 static bool has_stopped_reading(struct conn *c, uint64_t now_ms)
 {
     const size_t left = out_unacknowledged(&c->out);
 
     if (left > 0 && left == c->unread && c->out.written == c->written)
-        return now_ms - c->moved_ms > CONN_UNREAD_MS || load_output_is_full(c);
+        return now_ms - c->moved_ms > CONN_UNREAD_MS || load_output_is_full(c) ||
+               c->service->out_bytes > SERVICE_OUT_AIM;
     c->unread = left;
     c->written = c->out.written;
     c->moved_ms = now_ms;
     return false;
-}
-
-/* Connections of one user count together. */
-static bool is_fuller(const struct conn *c, const struct conn *other)
-{
-    const struct user_load *a = c->load.user, *b = other->load.user;
-
-    if (a == b) return c->out_counted > other->out_counted;
-    return (a == NULL ? c->out_counted : a->usage.used[SHARE_OUTPUT_BYTES]) >
-           (b == NULL ? other->out_counted : b->usage.used[SHARE_OUTPUT_BYTES]);
-}
-
-static void close_fullest(struct service *s)
-{
-    struct conn *fullest = NULL;
-
-    LIST_EACH(at, &s->conns)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->closing || c->out_counted == 0) continue;
-        if (fullest == NULL || is_fuller(c, fullest)) fullest = c;
-    }
-    if (fullest == NULL) return;
-    conn_doom(fullest);
-    conn_resume(fullest); /* closes it now: busy iterations may not get to its wake */
-}
-
-static void release_buffers(struct conn *c)
-{
-    out_release_buffers(&c->out);
-    tls_accept_release_buffers(&c->tls_accept);
-}
-
-void conn_flushed(struct conn *c)
-{
-    struct service *s = c->service;
-
-    counters.sent_bytes += c->out.written - c->sent_counted;
-    c->sent_counted = c->out.written;
-    conn_count_output(c);
-    if (c->parting_ms != 0) conn_shut_down_if_flushed(c);
-    if (s->conns_count > CONNS_KEEPING_BUFFERS) release_buffers(c);
-    if (s->out_bytes > SERVICE_OUT_MAX) close_fullest(s);
 }
 
 void conn_sweep(struct conn *c, uint64_t now_ms)
@@ -456,7 +420,8 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
     const bool awaits_rest = c->reading && c->in.len > 0 && !c->is_held;
 
     auth_sweep(c, now_ms);
-    if (now_ms - c->heard_ms > CONN_RESTS_MS) release_buffers(c);
+    if (source_has_work(&c->work) && c->load.user != NULL) wake_renewal(c);
+    if (now_ms - c->heard_ms > CONN_RESTS_MS) conn_release_buffers(c);
     if (c->parting_ms != 0) {
         if (now_ms - c->parting_ms > CONN_PARTING_MS) conn_close(c);
     } else if (!c->greeted &&

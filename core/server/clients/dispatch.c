@@ -13,12 +13,12 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/job_read.h"
 #include "core/server/clients/mirror_leases.h"
-#include "core/server/clients/query_queue.h"
 #include "core/server/clients/early_error.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/replies.h"
 #include "core/server/clients/request_slots.h"
 #include "core/server/clients/user_load.h"
+#include "core/server/clients/watches.h"
 #include "core/server/net/counters.h"
 #include "core/session/session.h"
 
@@ -80,7 +80,6 @@ static int start_read(struct job *j)
         if (look == ERR_BAD_SECRET || look == ERR_NOT_PERMITTED) return look;
     }
     if (j->kind == JOB_ATTACHES && !attached_make_room(c, j->auxiliary)) return ERR_TOO_LARGE;
-    if (j->kind == JOB_ATTACHES) open_queue_note_attach(&c->service->opens);
     if (j->kind == JOB_LEASES) leases_ask(j);
     int code = driver_read(c->service->driver, j->tag, j->renew);
     if (code == 0) c->reads++;
@@ -157,6 +156,7 @@ static void continue_later(struct job *j, struct list *queue)
 {
     CHECK(j->unfinished); /* no watch of this server's state alone catches up */
     list_push(queue->next, &j->member); /* at the front */
+    j->conn->service->slice.is_over = true;
     conn_wake(j->conn);
 }
 
@@ -183,10 +183,6 @@ static void job_start(struct job *j)
     }
     if (j->class == JOB_READ && is_new_enough(j)) j->class = JOB_LOCAL_LEVEL;
     if (j->class == JOB_LOCAL) j->age_ms = driver_age(c->service->driver).leaderless_ms;
-    if (is_local(j) && j->kind == JOB_QUERIES) {
-        query_queue_due(j);
-        return;
-    }
     if (j->kind == JOB_HANDS_OVER) {
         list_push(&c->started, &j->member);
         handover_begin(j);
@@ -219,8 +215,6 @@ static void confirmed_end(struct job *j)
     if (is_too_old(j)) {
         job_fail(j, ERR_STALE, "the requested zxid is newer than the cluster's latest "
                                "transaction");
-    } else if (j->kind == JOB_QUERIES) {
-        query_queue_due(j);
     } else if (job_read_now(j)) {
         job_finish(j);
     } else if (j->unfinished) {
@@ -230,43 +224,34 @@ static void confirmed_end(struct job *j)
     }
 }
 
+/* A read waits until the connection's events have caught up, because it may arm a watch. It is woken
+ * then, or when there is room for its response. */
 static bool may_answer(const struct job *j)
 {
-    if (j->express || j->class == JOB_WRITE || j->class == JOB_CALL || !conn_waits_for_rules(j->conn))
-        return load_may_answer(j);
-    conn_wake(j->conn);
-    return false;
+    if (job_is_logged(j) || j->express || j->kind == JOB_UNWATCHES || load_is_for_session(j))
+        return true;
+    return !j->conn->is_behind && load_may_output(j->conn, 0);
 }
 
-/* True: not now, but in a later turn. */
-static bool is_put_off(struct job *j)
+static bool may_continue(struct conn *c)
 {
-    struct user_load *user = j->conn->load.user;
-
-    if (j->kind == JOB_OPENS) {
-        return !open_queue_admit(&j->conn->service->opens, &j->conn->opening,
-                                 user == NULL ? NULL : &user->opens);
-    }
-    /* With users, two busy ones would spend the part of `any` reads in every turn. */
-    const bool comes_last =
-        j->class == JOB_LOCAL && j->conn->service->config->access != ACCESS_CLOSED;
-
-    return !j->express && (conn_is_tired(j->conn, comes_last) || !may_answer(j));
+    if (conn_output_bytes(c) >= CONN_OUT_AIM || conn_slice_is_over(c)) return false;
+    conn_note_work(c, REQUEST_WORK_BYTES);
+    return true;
 }
 
 void dispatch_resume(struct conn *c)
 {
-    while (!list_empty(&c->confirmed) && out_queued(&c->out) < CONN_OUT_AIM) {
-        if (conn_is_tired(c, false)) return;
+    while (!list_empty(&c->confirmed) && may_continue(c)) {
         struct job *j = LIST_FIRST(&c->confirmed, struct job, member);
         if (job_waits_for_disk(j) || !may_answer(j)) return;
         list_remove(&j->member);
         confirmed_end(j);
     }
-    while (!list_empty(&c->queued) && out_queued(&c->out) < CONN_OUT_AIM) {
+    while (!list_empty(&c->queued) && may_continue(c)) {
         struct job *j = LIST_FIRST(&c->queued, struct job, member);
         if (c->last != 0 && j->number > c->last) return; /* must not be done any more */
-        if (!job_may_start(j) || is_put_off(j) || !load_may_start(j)) return;
+        if (!job_may_start(j) || !may_answer(j) || !load_may_start(j)) return;
         job_start(j);
     }
 }
@@ -310,6 +295,7 @@ void dispatch_request(struct job *j, int code, const char *why)
     job_keep_body(&c->service->jobs, j);
     c->job_bytes += j->held;
     c->renewals += j->kind == JOB_RENEWS;
+    c->renewed_last = j->kind == JOB_RENEWS || j->is_heartbeat;
     load_update(c);
     if (code == 0 && auth_is_unauthenticated(c)) {
         code = ERR_NOT_PERMITTED;
@@ -322,7 +308,7 @@ void dispatch_request(struct job *j, int code, const char *why)
     if (code != 0) {
         job_refuse(j, code, why);
     } else if (passes_others(j) || (job_may_start(j) && list_empty(&c->queued) &&
-                                    !is_put_off(j) && load_may_start(j))) {
+                                    may_answer(j) && load_may_start(j))) {
         job_start(j);
     } else {
         list_push(&c->queued, &j->member);
@@ -345,7 +331,6 @@ void dispatch_abandon(struct conn *c)
     while (!list_empty(&c->started)) {
         job_free(jobs, LIST_FIRST(&c->started, struct job, member));
     }
-    query_queue_forget(c);
 }
 
 /* --- answers --- */
@@ -366,12 +351,13 @@ static void session_follow(struct conn *c, const struct job *j, const struct res
  * stays stored, and the client's retry gets it. */
 static bool repeat_is_rejected(const struct job *j, size_t bytes)
 {
+    enum { REPEATED_BYTES_MAX = 4 << 20 }; /* in one iteration */
     struct service *s = j->conn->service;
 
-    if (bytes <= SHARE_SMALL_BYTES || !s->shares.is_repeating) return false;
+    if (bytes <= LOAD_SMALL_BYTES || !s->is_repeating) return false;
     if (j->conn->wire->in_order) return false; /* ZooKeeper clients do not resend */
-    if (s->shares.repeated_bytes >= SHARE_REPEATED_BYTES_MAX) return true;
-    s->shares.repeated_bytes += bytes;
+    if (s->repeated_bytes >= REPEATED_BYTES_MAX) return true;
+    s->repeated_bytes += bytes;
     return false;
 }
 
@@ -385,6 +371,7 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
         return;
     }
     job_uncount(j);
+    if (j->conn->who.key > PRINCIPAL_ADMIN) watches_postpone_review(j->conn);
     if (j->kind == JOB_CLOSES) attached_count_close(j->conn, j->session, false);
     if (code != 0 || j->refusal != NULL) {
         job_refuse(j, code, NULL);
@@ -401,23 +388,17 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
                    "again with the same seq");
         return;
     }
-    if (bytes.len > SHARE_SMALL_BYTES) conn_spend(j->conn, bytes.len);
     session_follow(j->conn, j, &result);
     j->code = result.code;
     j->conn->wire->result(reply_begin(j), j, &result);
     job_end(j);
 }
 
-/* A confirmed read is not answered now: there is no room (out.c wakes us when there is),
- * its connection has had its share, or the disk has to be asked. Answers keep their order.
- */
+/* A confirmed read is answered in its connection's turn, unless it is small and urgent. */
 static bool must_wait(struct job *j)
 {
-    const struct conn *c = j->conn;
-
     if (j->kind == JOB_RENEWS) return false; /* it may hold one of the server's last slots */
-    if (out_queued(&c->out) >= CONN_OUT_AIM || job_waits_for_disk(j)) return true;
-    return is_put_off(j) || (!j->express && !list_empty(&c->confirmed));
+    return !j->express || conn_output_bytes(j->conn) >= CONN_OUT_AIM || job_waits_for_disk(j);
 }
 
 void dispatch_ready(struct service *s, uint64_t tag, int code)
@@ -433,6 +414,7 @@ void dispatch_ready(struct service *s, uint64_t tag, int code)
     j->awaits_confirmation = false;
     if (code == 0 && must_wait(j)) {
         list_remove(&j->member);
+        if (list_empty(&c->confirmed)) conn_wake(c);
         list_push(&c->confirmed, &j->member);
         return;
     }

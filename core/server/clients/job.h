@@ -5,8 +5,7 @@
  *
  * Invariants: J1 a job is in exactly one list of its connection: queued (may not start
  * yet), started (the replica has it), confirmed (a read that waits for room in the output),
- * or answered (before others whose answers come first: replies.h); or, a query that is put
- * off, in the service's (query_queue.h). J2 never more
+ * or answered (before others whose answers come first: replies.h). J2 never more
  * than PENDING_COUNT_MAX jobs, nor, one message aside, PENDING_BYTES_MAX bytes in their
  * bodies. */
 #ifndef CORE_SERVER_CLIENTS_JOB_H
@@ -35,7 +34,7 @@ enum job_kind {
     JOB_WATCHES, /* watches.h */
     JOB_WATCHES_MANY,
     JOB_UNWATCHES,  /* undoes a watch before it */
-    JOB_QUERIES,    /* query_queue.h */
+    JOB_QUERIES,    /* job_query.h */
     JOB_WALKS,      /* reads many nodes: client_protocol.touch */
     JOB_HANDS_OVER, /* handover.h */
     JOB_LEASES,     /* mirror_leases.h */
@@ -73,8 +72,6 @@ struct job {
     bool awaits_confirmation; /* the replica holds its read */
     bool unfinished;     /* set by the wire: read again in a later iteration, with */
     uint32_t items_done; /* this many items of its request done */
-    bool is_large;       /* it waits for its turn at a large response (share.h) */
-    bool is_queued;      /* QUERIES: it has its user's place in the service's queue */
     uint64_t session;    /* must be attached on the connection; 0 = none */
     uint64_t at_least;   /* SESSION: this zxid must be applied */
     uint64_t snapshot;   /* of the listing that it continues (listing_pages.h); 0 = none */
@@ -89,15 +86,11 @@ struct job {
     enum job_ahead ahead; /* job_prefetch.h */
     struct state_ahead *prefetch; /* while it is JOB_ASKED_AHEAD */
     uint32_t tries;       /* that gave way, or were unfinished */
-    uint32_t large_bytes; /* of a large response that has got its turn */
     uint32_t guards;      /* how many wants before the request's own are its guards */
     uint64_t timeout_ms;  /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
     uint64_t last;        /* ... and its highest seq resolved */
     uint32_t node;        /* HANDS_OVER: to that one; 0: any */
-    union {
-        uint8_t secret[SESSION_SECRET_BYTES]; /* OPENS, ATTACHES */
-        struct list of_conn;                  /* QUERIES: in conn.queries, while it is put off */
-    };
+    uint8_t secret[SESSION_SECRET_BYTES]; /* OPENS, ATTACHES */
     uint8_t drawn[KEY_SECRET_BYTES];      /* of a new user's key; 0: of none */
     struct early_error *refusal;          /* early_error.h; mostly NULL */
     uint32_t reply_bytes; /* of a response that the body's size does not bound; held too */

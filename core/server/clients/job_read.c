@@ -1,14 +1,13 @@
 #include "core/server/clients/job_read.h"
 
-#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/attached.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/job_finish.h"
+#include "core/server/clients/job_query.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/replies.h"
-#include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
 #include "core/session/session.h"
 
@@ -42,35 +41,6 @@ int job_check_session(struct job *j)
     return 0;
 }
 
-/* Each read may be shorter than a tick of the CPU clock, and have a cost that no meter counts. Once
- * an iteration's reads have taken a slice, each tick therefore ends its user's turn. Returns the
- * user's time that has not yet counted as long work. */
-static uint32_t add_up_cpu_time(struct conn *c, uint32_t cpu_ms)
-{
-    struct service *s = c->service;
-
-    share_overdraw(&s->shares, &s->meter.answers_cpu, cpu_ms);
-    if (s->meter.answers_cpu.spent >= METER_SLICE_CPU_MS)
-        conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
-    if (c->load.user == NULL) return cpu_ms;
-    struct share *own = &c->load.user->answers_cpu;
-
-    if (own->spent >= PACE_LONG_MS) own->spent = 0;
-    share_overdraw(&s->shares, own, cpu_ms);
-    return own->spent;
-}
-
-static void charge(struct job *j, size_t response_bytes)
-{
-    const struct meter *m = &j->conn->service->meter;
-    const uint64_t steps = meter_steps(j->conn->service);
-    uint32_t cpu_ms = meter_cpu_ms(m) - m->began_cpu_ms;
-
-    conn_spend(j->conn, response_bytes + steps);
-    if (cpu_ms > 0 && !j->express) cpu_ms = add_up_cpu_time(j->conn, cpu_ms);
-    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US, cpu_ms);
-}
-
 static bool read_unguarded(struct job *j)
 {
     struct conn *c = j->conn;
@@ -79,7 +49,7 @@ static bool read_unguarded(struct job *j)
     if (j->kind == JOB_WATCHES || j->kind == JOB_WATCHES_MANY) {
         const bool answered = watches_arm(j);
 
-        charge(j, 0);
+        conn_note_work(c, meter_steps(c->service));
         return answered;
     }
 
@@ -89,7 +59,7 @@ static bool read_unguarded(struct job *j)
     if (code != 0) c->wire->refuse(out, j, code, NULL);
     if (code == 0) code = c->wire->read(out, j);
     j->code = code;
-    charge(j, out->len - before);
+    conn_note_work(c, out->len - before + meter_steps(c->service));
     j->tries += j->unfinished;
     if (j->unfinished) return false;
     if (code == 0 && j->kind == JOB_RENEWS)
@@ -106,10 +76,19 @@ struct kv_view *job_seek_view(struct job *j, struct kv_pausable *pausable)
                             &j->unfinished);
 }
 
+static bool query_now(struct job *j)
+{
+    j->unfinished = !job_query_now(j);
+    j->tries += j->unfinished;
+    conn_note_work(j->conn, CLOCK_EVERY_BYTES);
+    return !j->unfinished;
+}
+
 /* Answers from the applied state, now. False: a watch that has to catch up first, or
  * job.unfinished. All renewals look alike, so quarantining one would end every session. */
 bool job_read_now(struct job *j)
 {
+    if (j->kind == JOB_QUERIES) return query_now(j);
     struct quarantine *q = driver_quarantine(j->conn->service->driver);
     struct guarded_work work = job_guarded_work(j, "read");
 

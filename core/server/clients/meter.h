@@ -1,17 +1,13 @@
-/* meter.h -- counts the work that this server does for a client, in both protocols.
+/* meter.h -- limits the size of one read, which the event loop cannot interrupt.
  *
- * The unit is the step of core/watch/watch.h, about 30 ns. A task is work that the event loop cannot
- * interrupt: one read, or one transaction's events for one connection. The shared primitives add to
- * the current task: bytes of output, reads of the database, names, permission checks and ACL entries.
- * Any loop over a quantity that users control checks the task's total. At the limit,
+ * The unit is the step of core/watch/watch.h, about 30 ns. Names, nodes, permission checks, ACL entries
+ * and time in the database add to the current read. At its limit,
  *
  *     a page of names or nodes    ends early
- *     ZooKeeper's setWatches      continues in a later iteration
+ *     ZooKeeper's setWatches      continues in a later step
  *     a read that must be atomic  fails
- *     a watch                     gets `lagged`
  *
- * The total is then charged to the connection's slice of the iteration (share.h) and to its user's
- * share of time (user_load.h). Events cannot wait, so they draw on their user's pool instead. */
+ * The meter is no price: the scheduler charges the measured time. */
 #ifndef CORE_SERVER_CLIENTS_METER_H
 #define CORE_SERVER_CLIENTS_METER_H
 
@@ -27,16 +23,13 @@ enum {
     METER_DATA_BYTES = 128,     /* of a node that is loaded count as one step */
     METER_NAME_BYTES = 16,      /* of the path of a child that is found, likewise */
     METER_ORDINARY_READ_US = 100,
-    /* Ends a user's turn even if its requests were not metered: two ticks of the CPU clock. */
-    METER_SLICE_CPU_MS = 20,
-    METER_REVIEWS_MS = 50, /* in one iteration, for checking watches against new rules */
-    METER_REVIEWS_END_MS = 70,  /* even a check that has begun ends */
+    METER_STEPS_OF_A_US = 32,
+    METER_RULES_MS = 70,        /* of one report, for compiling the rules of other users */
     METER_OVERDUE_CPU_MS = 110, /* of one read; more than METER_ATOMIC_STEPS stand for */
     METER_LISTED_BYTES_OF_A_MS = 128 << 10, /* a list of long names may take longer */
     METER_PAGE_NAMES_MIN = 32, /* of a page, unless they take METER_ATOMIC_STEPS */
     METER_PIECE_STEPS = 1 << 18,
     METER_PAGE_STEPS = 1 << 20,
-    METER_EVENTS_STEPS = 1 << 21,
     METER_ATOMIC_STEPS = 3 << 20,
 };
 
@@ -50,8 +43,6 @@ static inline void meter_add_name(const struct conn *c, size_t path_len)
 {
     meter_add(c, METER_NAME_STEPS + path_len / METER_NAME_BYTES);
 }
-
-/* --- reads --- */
 
 static inline uint32_t meter_cpu_ms(const struct meter *m)
 {
@@ -72,7 +63,7 @@ static inline void meter_begin(struct service *s)
 /* For a report about many users. Compiled rules are kept, so a repeated report gets further. */
 static inline bool meter_may_compile_rules(const struct meter *m)
 {
-    return meter_cpu_ms(m) - m->began_cpu_ms < METER_REVIEWS_END_MS;
+    return meter_cpu_ms(m) - m->began_cpu_ms < METER_RULES_MS;
 }
 
 static inline bool meter_has_read_database(const struct meter *m)
@@ -100,7 +91,8 @@ static inline uint64_t meter_cpu_steps(const struct service *s)
     const uint64_t took_us = m->database->took_us - m->before.took_us;
     const uint64_t cpu_us = UINT64_C(1000) * (uint32_t) (meter_cpu_ms(m) - m->began_cpu_ms);
     const uint64_t confirmed =
-        (took_us < cpu_us && !meter_is_overdue(m, 0) ? took_us : cpu_us) * SHARE_UNIT_BYTES;
+        (took_us < cpu_us && !meter_is_overdue(m, 0) ? took_us : cpu_us) *
+        METER_STEPS_OF_A_US;
 
     return m->steps > confirmed ? m->steps : confirmed;
 }
@@ -117,29 +109,10 @@ static inline uint64_t meter_steps(const struct service *s)
         (m->database->reads - m->before.reads) * METER_ORDINARY_READ_US;
     const uint64_t excess_us = took_us > ordinary_us ? took_us - ordinary_us : 0;
     const uint64_t counted =
-        m->steps + (excess_us + (took_us - excess_us) / 8) * SHARE_UNIT_BYTES;
+        m->steps + (excess_us + (took_us - excess_us) / 8) * METER_STEPS_OF_A_US;
     const uint64_t confirmed = meter_cpu_steps(s);
 
     return counted > confirmed ? counted : confirmed;
 }
-
-/* --- events --- */
-
-/* Charges work that a transaction causes for a connection with this many watches. False: the
- * connection may not have it done. */
-bool meter_afford(struct conn *c, uint64_t steps, size_t watches);
-/* Even ending a watch takes time. False: there is none left for these, and the connection must close. */
-bool meter_may_visit(struct conn *c, uint32_t visits);
-/* `room`: the bytes that the events may add to the output. */
-void meter_events_begin(struct conn *c, size_t room);
-/* An encoder stops when this is true. What it has written is then discarded. */
-static inline bool meter_events_are_over(const struct conn *c)
-{
-    const struct meter *m = &c->service->meter;
-
-    return m->steps > m->steps_max || out_queued(&c->out) > m->queued_max;
-}
-/* `bytes`: of output that were copied. */
-void meter_events_end(struct conn *c, size_t bytes);
 
 #endif

@@ -94,17 +94,6 @@ bool conn_rules_are_compiled(const struct conn *c)
                                     c->who.key);
 }
 
-bool conn_waits_for_rules(const struct conn *c)
-{
-    struct service *s = c->service;
-
-    if (s->config->access == ACCESS_OPEN || s->installing) return false;
-    struct queries *q = queries_of(c);
-
-    return permissions_must_wait(&q->permissions, s->shares.turn,
-                                 q->machine->tally.access_zxid, c->who.key);
-}
-
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only)
 {
     const struct permission_request *who = h->who;

@@ -65,7 +65,5 @@ uint64_t conn_permissions_since(const struct conn *c);
 uint64_t conn_rules_compilation(const struct conn *c);
 /* See permissions_are_compiled(). */
 bool conn_rules_are_compiled(const struct conn *c);
-/* See permissions_must_wait(). */
-bool conn_waits_for_rules(const struct conn *c);
 
 #endif

@@ -11,13 +11,14 @@
 #include "core/server/clients/attached.h"
 #include "core/server/clients/audit_log.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/conn_flush.h"
 #include "core/server/clients/conn_io.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/event_acls.h"
 #include "core/server/clients/handover.h"
 #include "core/server/clients/listing_pages.h"
 #include "core/server/clients/mirror_leases.h"
-#include "core/server/clients/query_queue.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
 #include "core/server/net/clock.h"
@@ -42,9 +43,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
 {
     struct service *s = ctx;
 
-    if (feed_listens(&s->feed)) /* no watch exists yet while the log is replayed */
-        s->shares.applied_cost += driver_queries(s->driver)->machine->cost;
-    s->shares.is_repeating = (t->flags & TXN_REPEATED) != 0;
+    s->is_repeating = (t->flags & TXN_REPEATED) != 0;
     attached_txn(s, t);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
         const struct protocol_listener *listener = &s->protocol_listeners[i];
@@ -53,7 +52,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
     }
     user_loads_note_write(s, t->by);
     acl_watches_review(s, t->ops, zxid);
-    feed_txn(&s->feed, t, zxid);
+    watches_txn(s, t, zxid);
     audit_log_txn(s, t, zxid);
 }
 
@@ -87,117 +86,35 @@ static void announce(struct service *s)
     buf_clear(&s->announced);
 }
 
-/* The last turn that resumed a connection of this user. Connections without a user count as one. */
-static uint64_t *resumed_turn_of(struct conn *c)
+/* For work that becomes possible without an event that could wake its source. */
+static void wake_sources(struct service *s)
 {
-    return c->load.user == NULL ? &c->service->loads.resumed_turn : &c->load.user->resumed_turn;
+    user_loads_wake(s);
+    if (feed_can_reclaim(&s->feed)) scheduler_wake(s->scheduler, &s->reclaiming);
 }
 
-static void wake_resume(struct conn *c)
+static enum step_result reclaim_step(struct work_source *source)
 {
-    *resumed_turn_of(c) = c->service->shares.turn;
-    conn_resume(c);
-}
+    struct feed *feed = &CONTAINER_OF(source, struct service, reclaiming)->feed;
 
-/* Users take turns, however many connections they have. */
-static void wakes_put_served_last(struct list *waiting)
-{
-    struct list served;
-
-    list_init(&served);
-    LIST_EACH_SAFE(at, after, waiting)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, wake);
-
-        if (*resumed_turn_of(c) != c->service->shares.turn) continue;
-        list_remove(at);
-        list_push(&served, at);
-    }
-    list_splice(waiting, &served);
-}
-
-/* Resuming a connection can close others, which leaves them in the list until the next iteration. */
-static void wakes_resume_modest(struct list *due)
-{
-    LIST_EACH_SAFE(at, after, due)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, wake);
-
-        if (c->closing || !load_is_modest(c)) continue;
-        list_remove(&c->wake);
-        wake_resume(c);
-    }
-}
-
-static void wakes_resume(struct service *s)
-{
-    struct list due, passed;
-
-    list_init(&due); /* what is woken meanwhile is looked at in the next round */
-    list_init(&passed);
-    list_splice(&due, &s->wakes);
-    shares_make_room(&s->shares);
-    while (!list_empty(&due) && !shares_are_over(&s->shares, false)) {
-        struct conn *c = LIST_FIRST(&due, struct conn, wake);
-        list_remove(&c->wake);
-        if (c->closing) continue;
-        if (load_is_tired(c) && !c->doomed) list_push(&passed, &c->wake);
-        else wake_resume(c);
-    }
-    wakes_resume_modest(&due);
-    list_splice(&passed, &due); /* who was not looked at comes first in the next turn */
-    if (!list_empty(&s->loads.ledger.all)) wakes_put_served_last(&passed);
-    list_splice(&passed, &s->wakes);
-    list_splice(&s->wakes, &passed);
-}
-
-/* libuv's clock, because the simulator replaces libuv. */
-static uint64_t budget_now_us(void)
-{
-    return uv_hrtime() / 1000;
-}
-
-static struct time_budget budget_of(uint64_t limit_us)
-{
-    return (struct time_budget){ .now_us = budget_now_us, .limit_us = limit_us };
-}
-
-/* Work that has waited since `since_ms` also gets a quarter of that time, or long iterations would starve it. */
-static struct time_budget late_budget_of(const struct service *s, uint64_t limit_us, uint64_t since_ms)
-{
-    const uint64_t share_us = (uv_now(s->loop) - since_ms) * 1000 / 4;
-
-    return budget_of(limit_us + (share_us < BUDGET_LATE_US ? share_us : BUDGET_LATE_US));
-}
-
-/* A connection goes on with its later messages, which may be expensive. */
-static void opens_resume(struct service *s)
-{
-    struct time_budget budget = budget_of(BUDGET_READS_US);
-    struct open_waiter *waiter;
-
-    while (time_budget_take(&budget) && (waiter = open_queue_release(&s->opens)) != NULL) {
-        conn_resume(CONTAINER_OF(waiter, struct conn, opening));
-        time_budget_end_batch(&budget);
-    }
+    feed_reclaim(feed);
+    return feed_can_reclaim(feed) ? STEP_MORE : STEP_DONE;
 }
 
 static void on_turn(void *ctx)
 {
     struct service *s = ctx;
 
+    if (!s->has_begun) scheduler_begin(s->scheduler, STAGE_CLIENTS);
+    s->has_begun = true;
+    s->user_shares.now_ms = uv_now(s->loop);
     auth_turn(s);
+    user_loads_report_writers(s);
+    wake_sources(s);
+    scheduler_run(s->scheduler, STAGE_CLIENTS, NULL, NULL);
     leases_turn(s);
     listings_turn(s);
     if (s->announced.len > 0) announce(s);
-
-    /* Queries can spend their user's whole share, so they do not always go first. */
-    if (s->shares.turn % 2 == 0) query_queue_turn(s);
-    user_loads_turn(s, conn_resume);
-    wakes_resume(s);
-    if (s->shares.turn % 2 == 1) query_queue_turn(s);
-    opens_resume(s);
-    watches_turn(s);
     audit_log_turn(s);
     handover_turn(s);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
@@ -210,8 +127,9 @@ static bool on_again(void *ctx)
 {
     struct service *s = ctx;
 
-    return !list_empty(&s->wakes) || audit_log_again(s) || feed_again(&s->feed) || query_queue_again(s) ||
-           user_loads_again(s) || leases_again(s);
+    wake_sources(s);
+    return scheduler_state(s->scheduler, STAGE_CLIENTS) == STAGE_READY || s->announced.len > 0 ||
+           audit_log_again(s) || leases_again(s);
 }
 
 static bool on_listens(void *ctx)
@@ -221,49 +139,15 @@ static bool on_listens(void *ctx)
     return feed_listens(&s->feed);
 }
 
-/* Written output makes room for what waited for it. Jobs need no room for input, which may be
- * waiting for them. */
-static void on_flushed(struct out *o, int code)
-{
-    struct conn *c = CONTAINER_OF(o, struct conn, out);
-    const bool has_jobs = !list_empty(&c->confirmed) || !list_empty(&c->queued);
-
-    pulse_check(&c->service->pulse);
-    conn_flushed(c);
-    watches_written(c);
-    if (code != 0) {
-        conn_close(c);
-    } else if ((has_jobs && out_queued(o) < CONN_OUT_AIM) || (!c->reading && conn_has_room(c))) {
-        conn_wake(c);
-    }
-}
-
-static void on_backlog(uv_idle_t *idle);
-
-static void backlog_wake(struct service *s)
-{
-    if (!uv_is_closing((uv_handle_t *) &s->backlog)) uv_idle_start(&s->backlog, on_backlog);
-}
-
 static void on_flush(void *ctx)
 {
     struct service *s = ctx;
-    struct time_budget responses = budget_of(BUDGET_RESPONSES_US);
-    struct time_budget notifications = late_budget_of(
-        s, BUDGET_NOTIFICATIONS_US, s->deferred_ms != 0 ? s->deferred_ms : uv_now(s->loop));
 
-    out_queue_flush(&s->dirties, &responses, on_flushed);
-    s->is_flush_behind = !out_queue_is_empty(&s->dirties);
-    out_queue_flush(&s->deferred, &notifications, on_flushed);
-    s->deferred_ms = out_queue_is_empty(&s->deferred) ? 0 : uv_now(s->loop);
-    if (!out_queue_is_empty(&s->dirties) || !out_queue_is_empty(&s->deferred) ||
-        !list_empty(&s->opens.waiting))
-        backlog_wake(s);
-    for (uint32_t i = 0; i < s->entrances_count; i++) time_budget_reset(&s->entrances[i].accepts);
-    read_budget_next_iteration(&s->reads);
-    open_queue_next_iteration(&s->opens);
-    shares_next_turn(&s->shares);
-    s->now_us = 0;
+    conns_flush(s);
+    for (uint32_t i = 0; i < s->entrances_count; i++) s->entrances[i].accepts = 0;
+    s->iteration++;
+    s->has_begun = false;
+    s->now_us = s->repeated_bytes = s->event_time.spent_us = 0;
 }
 
 static void on_installing(void *ctx, bool installing)
@@ -300,8 +184,7 @@ struct driver_clients service_clients(struct service *s)
                                     .turn = on_turn,
                                     .again = on_again,
                                     .flush = on_flush,
-                                    .listens = on_listens,
-                                    .pulse = &s->pulse };
+                                    .listens = on_listens };
 }
 
 /* --- the listener --- */
@@ -311,59 +194,47 @@ static void on_connection(uv_stream_t *listener, int status)
     struct entrance *e = listener->data;
 
     if (status != 0) return;
-    e->paused = !time_budget_take(&e->accepts);
-    if (e->paused) {
-        backlog_wake(e->service);
-    } else {
-        conn_accept(e);
-    }
+    if (++e->accepts <= ARRIVALS_PER_ITERATION) conn_accept(e);
+    else scheduler_wake(e->service->scheduler, &e->source);
 }
 
-/* The sweep renews sessions. */
-static void sweep_continue(struct service *s)
+static enum step_result accept_step(struct work_source *source)
 {
-    const uint64_t now_ms = uv_now(s->loop);
-    struct time_budget budget = late_budget_of(s, BUDGET_SWEEP_US, s->swept_ms);
+    conn_accept(CONTAINER_OF(source, struct entrance, source));
+    return STEP_DONE;
+}
 
-    s->swept_ms = now_ms;
-    while (s->sweep_next != &s->conns && !watches_reviews_are_spent(s) &&
-           time_budget_take(&budget)) {
+/* The sweep renews the sessions of ZooKeeper clients, so it is the system's work. */
+static enum step_result sweep_step(struct work_source *source)
+{
+    struct service *s = CONTAINER_OF(source, struct service, sweeping);
+    const uint64_t now_ms = uv_now(s->loop);
+
+    for (size_t work = 0; s->sweep_next != &s->conns; work += REQUEST_WORK_BYTES) {
         struct conn *c = CONTAINER_OF(s->sweep_next, struct conn, member);
 
+        if (work >= CLOCK_EVERY_BYTES) return STEP_MORE;
         s->sweep_next = c->member.next;
         if (!c->closing) conn_sweep(c, now_ms);
         if (!c->closing) watches_sweep(c, now_ms);
-        if (c->wire->sweep != NULL && s->driver != NULL && conn_hears(c)) c->wire->sweep(c);
+        if (c->wire->sweep != NULL && conn_hears(c)) c->wire->sweep(c);
     }
-}
-
-/* Runs at the start of an iteration. Output and opens continue later in the iteration, and
- * on_flush() restarts this handle if some of them are still left. */
-static void on_backlog(uv_idle_t *idle)
-{
-    struct service *s = idle->data;
-
-    for (uint32_t i = 0; i < s->entrances_count; i++) {
-        struct entrance *e = &s->entrances[i];
-
-        if (e->paused) conn_accept(e);
-        e->paused = false;
-    }
-    sweep_continue(s);
-    if (s->sweep_next == &s->conns) uv_idle_stop(idle);
+    return STEP_DONE;
 }
 
 static void on_sweep(uv_timer_t *timer)
 {
     struct service *s = timer->data;
 
-    if (s->sweep_next == &s->conns) {
-        s->sweep_next = s->conns.next;
-        s->swept_ms = uv_now(s->loop);
-    }
-    sweep_continue(s);
-    if (s->sweep_next != &s->conns) backlog_wake(s);
+    if (s->sweep_next == &s->conns) s->sweep_next = s->conns.next;
+    scheduler_wake(s->scheduler, &s->sweeping);
     user_loads_sweep(s);
+}
+
+static struct work_source source_of(enum step_result (*step)(struct work_source *source),
+                                    uint64_t account_id)
+{
+    return (struct work_source){ .step = step, .stage = STAGE_CLIENTS, .account_id = account_id };
 }
 
 static struct protocol_listener *protocol_listener_of(struct service *s, const struct client_protocol *wire)
@@ -385,7 +256,7 @@ static struct entrance *entrance_new(struct service *s, const struct client_prot
     CHECK(s->entrances_count < ENTRANCES_MAX);
     struct entrance *e = &s->entrances[s->entrances_count++];
     e->service = s;
-    e->accepts = budget_of(BUDGET_ACCEPTS_US);
+    e->source = source_of(accept_step, ACCOUNT_SYSTEM);
     e->protocol_listener = protocol_listener_of(s, wire);
     return e;
 }
@@ -468,16 +339,14 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
         .work_percent = &s->user_shares.max[SHARE_WORK],
         .paused = on_paused });
     s->on_conn_close = on_conn_close;
-    s->pulse.now_us = budget_now_us;
-    s->shares.turn = 1; /* a zeroed share or pool belongs to no turn */
+    s->resume = conn_resume;
+    s->iteration = 1;
+    s->sweeping = source_of(sweep_step, ACCOUNT_SYSTEM);
+    s->reclaiming = source_of(reclaim_step, ACCOUNT_BACKGROUND);
     list_init(&s->conns);
-    list_init(&s->wakes);
-    out_queue_init(&s->dirties, OUT_DIRTY);
-    out_queue_init(&s->deferred, OUT_DEFERRED);
-    list_init(&s->queries);
+    list_init(&s->dirties);
+    list_init(&s->deferred);
     s->sweep_next = &s->conns;
-    s->reads = (struct read_budget){ .time = budget_of(BUDGET_READS_US), .round = 1 };
-    open_queue_init(&s->opens);
     admission_init(&s->admission);
     user_loads_init(s);
     jobs_init(&s->jobs);
@@ -485,8 +354,7 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     s->denials.seed = s->feed.watches.seed;
     s->read_buffer = mem_alloc(SERVICE_READ_BYTES);
     CHECK(uv_timer_init(loop, &s->sweep) == 0);
-    CHECK(uv_idle_init(loop, &s->backlog) == 0);
-    s->sweep.data = s->backlog.data = s;
+    s->sweep.data = s;
     uv_timer_start(&s->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
 }
 
@@ -500,7 +368,10 @@ void service_stop(struct service *s)
 {
     s->stopping = true;
     while (s->entrances_count > 0) {
-        uv_close((uv_handle_t *) &s->entrances[--s->entrances_count].stream, NULL);
+        struct entrance *e = &s->entrances[--s->entrances_count];
+
+        scheduler_cancel(s->scheduler, &e->source);
+        uv_close((uv_handle_t *) &e->stream, NULL);
     }
 }
 
@@ -509,7 +380,7 @@ bool service_idle(const struct service *s)
     LIST_EACH(at, &s->conns)
     {
         const struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->reads + c->writes > 0 || out_queued(&c->out) > 0) return false;
+        if (c->reads + c->writes > 0 || conn_output_bytes(c) > 0) return false;
     }
     return true;
 }
@@ -526,7 +397,6 @@ void service_close(struct service *s)
 {
     service_stop(s);
     uv_close((uv_handle_t *) &s->sweep, NULL);
-    uv_close((uv_handle_t *) &s->backlog, NULL);
     LIST_EACH_SAFE(at, after, &s->conns)
     {
         conn_close(CONTAINER_OF(at, struct conn, member));
@@ -536,6 +406,9 @@ void service_close(struct service *s)
 void service_fini(struct service *s)
 {
     CHECK(s->conns_count == 0);
+    scheduler_cancel(s->scheduler, &s->sweeping);
+    scheduler_cancel(s->scheduler, &s->reclaiming);
+    event_acls_clear(&s->event_acls);
     jobs_fini(&s->jobs);
     feed_fini(&s->feed);
     admission_fini(&s->admission);
@@ -545,7 +418,7 @@ void service_fini(struct service *s)
         free(protocol_listener->all);
         free(protocol_listener->answers);
     }
-    user_loads_fini(s); /* the protocols' shared values count in it */
+    user_loads_fini(s);
     buf_fini(&s->page);
     buf_fini(&s->chosen);
     buf_fini(&s->verdicts);

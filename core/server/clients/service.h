@@ -13,7 +13,7 @@
  * BOUNDS  A connection with many jobs, or with much output that it does not read, is not
  * read from; one that leaves very much unread, or reads nothing for long, or takes too long
  * over one message, is closed. What all together may hold of each is bounded too: then the
- * one goes that holds most. How turns, places and memory are shared: share.h.
+ * one goes that holds most. How time is shared: conn_io.h.
  * Limits per user: user_load.h. Limits on connections: admission.h. */
 #ifndef CORE_SERVER_CLIENTS_SERVICE_H
 #define CORE_SERVER_CLIENTS_SERVICE_H

@@ -8,32 +8,31 @@
 #include "core/access/principal.h"
 #include "core/access/user_shares.h"
 #include "core/machine/mirror_holders.h"
+#include "core/scheduler/scheduler.h"
 #include "core/server/clients/address_table.h"
 #include "core/server/clients/hot_paths.h"
 #include "core/server/clients/job.h"
-#include "core/server/clients/open_queue.h"
 #include "core/server/clients/protocol.h"
-#include "core/server/clients/share.h"
 #include "core/server/loop/driver.h"
-#include "core/server/net/out_queue.h"
-#include "core/server/net/read_budget.h"
+#include "core/server/net/out.h"
 #include "core/server/net/tls_accept.h"
 #include "core/server/setup/audit_files.h"
 #include "core/watch/feed.h"
 
 enum {
-    SERVICE_READ_BYTES = 256 << 10,
-    SERVICE_READ_LITTLE_BYTES = 16 << 10, /* from a user who is at a limit */
-    CONNS_ADMIN_MORE = 64,                /* beyond all others, for administrators */
-    CONNS_ADDRESS_PERCENT = 75,           /* of all connections, for one address */
+    SERVICE_READ_BYTES = 64 << 10,
+    CONNS_ADMIN_MORE = 64,        /* beyond all others, for administrators */
+    CONNS_ADDRESS_PERCENT = 75,   /* of all connections, for one address */
     CONNS_PENDING_PERCENT = 25,   /* ... for those that have not authenticated yet, */
     CONNS_PENDING_MIN = 64,       /* and this many even on a full server */
     CONNS_PENDING_MAX = 2500,     /* each may hold the buffers of a TLS handshake */
     CONNS_KEEPING_BUFFERS = 1000, /* with more, buffers are freed after each write */
     SERVICE_IN_MAX = 64 << 20,    /* incomplete messages of all connections */
     SERVICE_OUT_MAX = 256 << 20,  /* unread output of all connections */
-    SERVICE_BULK_MAX = SERVICE_OUT_MAX / 8,       /* then snapshots wait for a late flush */
-    SERVICE_EVENTS_MAX = SERVICE_OUT_MAX / 4 * 3, /* unread output: then watches lag */
+    SERVICE_OUT_AIM = SERVICE_OUT_MAX / 2, /* then large output waits */
+    SHARE_PART =
+        4, /* a connection may hold this part of the free request slots and bytes, */
+    CONN_JOBS_MIN = 8,                   /* and this many slots in any case */
     CONN_JOBS_MAX = LIMIT(4096, 64),     /* unanswered requests: then stop reading */
     CONN_OUT_AIM = LIMIT(1 << 20, 4096), /* unread output: then stop reading */
     CONN_OUT_MAX = 64 << 20,             /* unread output: then close */
@@ -45,17 +44,6 @@ enum {
     CONN_UNREAD_MS = 60000,         /* without any output being read */
     CONN_RESTS_MS = 5000,           /* idle time after which spare memory is released */
     CONN_PARTING_MS = 3000,         /* for the client to notice our shutdown */
-};
-
-/* The time for each kind of per-connection work in one loop iteration. Together they stay
- * below the default heartbeat interval, however many clients are connected. */
-enum {
-    BUDGET_ACCEPTS_US = 2000, /* for each listener */
-    BUDGET_READS_US = 10000,
-    BUDGET_RESPONSES_US = 10000,
-    BUDGET_NOTIFICATIONS_US = 3000,
-    BUDGET_SWEEP_US = 1000,
-    BUDGET_LATE_US = 20000, /* in addition, after a long iteration */
 };
 
 /* --- owned by admission.h --- */
@@ -95,6 +83,23 @@ struct audit_log {
     struct buf lines;
 };
 
+/* --- owned by event_acls.h --- */
+
+struct event_acls {
+    struct event_acl_generation {
+        struct buf entries, acls;
+        uint64_t zxid; /* of the last entry */
+    } older, newer;
+    uint64_t lost_zxid; /* entries up to this one were discarded */
+};
+
+/* --- owned by held_output.h --- */
+
+struct held_output {
+    struct buf bytes, marks;
+    size_t bytes_at, marks_at; /* what precedes these offsets was released */
+};
+
 /* --- owned by handover.h --- */
 
 struct handover {
@@ -110,15 +115,6 @@ struct meter {
     struct kv_far before;          /* the counters when the task began */
     const struct work_clock *cpu;  /* of the loop's thread; may be NULL */
     uint32_t began_cpu_ms;
-    uint32_t events_began_cpu_ms;   /* at the iteration's first event */
-    size_t queued_max;              /* of the output, while events are encoded */
-    uint64_t steps_max;             /* likewise */
-    struct event_pool common;       /* of the connections that have no limited user */
-    struct share visits, evictions; /* meter_may_visit() */
-    struct share reviews;   /* CPU milliseconds for checking watches against new rules */
-    struct share feed;      /* likewise, for replays and snapshots */
-    struct share input_cpu; /* as in struct user_load, of the connections without a user */
-    struct share answers_cpu; /* the milliseconds that all reads took */
 };
 
 /* --- owned by slow_log.h --- */
@@ -157,70 +153,44 @@ struct slow_log {
 
 /* --- owned by user_load.h --- */
 
-enum load_pause {
-    PAUSE_REQUESTS,
-    PAUSE_REQUEST_BYTES,
-    PAUSE_OUTPUT,
-    PAUSE_RATE,
-    PAUSE_WORK,
-    PAUSE_BULK,
-    PAUSE_REPLAY,
-    PAUSE_REPORTS,    /* those of all users have had their time in this iteration */
-    PAUSE_SLOW_READS, /* likewise */
-    PAUSES
+enum load_pause { PAUSE_REQUESTS, PAUSE_REQUEST_BYTES, PAUSE_OUTPUT, PAUSE_RATE, PAUSES };
+
+struct paused_conns {
+    struct service *service;
+    struct user_load *user; /* NULL: those without a user */
+    struct list at[PAUSES];
+    struct list member;        /* of user_loads.pausing */
+    struct work_source source; /* resumes them */
+};
+
+struct replay_work { /* watches.c */
+    struct service *service;
+    struct replay_group group;
+    struct work_source source;
 };
 
 struct user_load {
     /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
      * only the leader knows which of them wait. */
     struct user_usage usage;
-    uint64_t account_id;        /* of the scheduler */
-    struct share turn;          /* its work in the current loop iteration */
-    struct share overdraft;     /* the messages that were taken although `turn` was spent */
-    struct share input_cpu;     /* the milliseconds that its messages took */
-    struct share answers_cpu;   /* likewise, its reads */
-    struct share early_reads;   /* those that passed the read budget */
-    struct share extra_reads;   /* the larger ones after those */
-    struct user_pace bulk_pace; /* load_charge_bulk() */
-    struct user_pace replay_pace;
-    uint64_t resumed_turn;  /* service.c */
-    uint64_t replayed_zxid; /* the newest one */
-    struct out_lanes lanes;
-    struct event_pool events;
-    struct user_turns pages, opens; /* of its snapshots, and its new sessions */
-    uint64_t input_bytes;           /* received, and not yet taken as messages */
-    uint64_t renewals;              /* among its requests in flight */
-    uint64_t many_records_until_ms; /* its TLS records were lately very small */
-    uint64_t slow_reader_until_ms;  /* one of its reads was lately slow */
-    uint64_t rate_credit;           /* in thousandths of a request */
-    uint64_t rate_ms;               /* when the credit was last raised */
-    struct list paused[PAUSES];
-    struct list member; /* of user_loads.pausing */
-    size_t value_bytes; /* of the shared values of its events (msgpack/event_values.h) */
+    uint64_t account_id;  /* of the scheduler */
+    uint64_t input_bytes; /* received, and not yet taken as messages */
+    uint64_t renewals;    /* among its requests in flight */
+    uint64_t rate_credit; /* in thousandths of a request */
+    uint64_t rate_ms;     /* when the credit was last raised */
+    struct paused_conns paused;
+    struct replay_work replays;
 };
 
 struct user_loads {
-    struct user_ledger ledger; /* of struct user_load */
-    struct list pausing;       /* users that may have paused connections */
-    /* The CPU milliseconds of reports, by `is_resuming`. New ones come first in an iteration, and
-     * would leave no time for paused ones. */
-    struct share reports[2];
-    bool is_resuming;
-    struct share resuming_cpu;     /* milliseconds, for all paused users */
-    struct share reads_cpu[2];     /* milliseconds, of small and of large reads */
-    struct share slow_reads_cpu;   /* milliseconds, of answering slow read requests */
-    uint64_t slow_readers_wait_ms; /* until then */
-    struct share extra_readers;    /* the users who have asked for extra reads */
-    struct share login_reads;      /* the early reads of new connections */
-    struct share admin_reads;      /* like `extra_reads`, for all administrators */
-    struct table orphans;          /* by tag */
+    struct user_ledger ledger;  /* of struct user_load */
+    struct list pausing;        /* of struct paused_conns that may have connections */
+    struct paused_conns paused; /* of the connections without a user, */
+    struct replay_work replays; /* likewise */
+    struct table orphans;       /* by tag */
     struct list orphans_all;
-    uint64_t resumed_turn; /* as in struct user_load, for connections without a user */
     uint64_t orphan_bytes;
-    uint64_t output_bytes; /* of all users */
-    size_t value_bytes;    /* as in struct user_load, for connections without a user */
-    uint64_t now_ms;       /* of this iteration, by the replica's clock */
-    uint64_t writers[2];   /* the last two keys that wrote in this iteration; 0: none */
+    uint64_t writers[2]; /* the last two keys that wrote in this iteration; 0: none */
     uint64_t logged_hits[SHARE_KINDS], logged_ms[SHARE_KINDS];
 };
 
@@ -234,9 +204,6 @@ struct conn_load {
         struct list link;
         struct conn *conn; /* NULL: it is not paused */
     } * paused;            /* by enum load_pause; NULL until it is first paused */
-    uint8_t login_reads;
-    bool defers_report;    /* the first message of its input waits: load_may_report() */
-    uint64_t large_ticket; /* share_large_must_wait() */
 };
 
 /* --- connections and the service --- */
@@ -268,28 +235,35 @@ struct entrance { /* a listener and its protocol */
     };
     struct service *service;
     struct protocol_listener *protocol_listener;
-    struct time_budget accepts;
-    bool paused; /* libuv holds a connection for us, and accepts no more until we take it */
+    uint32_t accepts; /* in this iteration */
+    /* Accepts a further connection. libuv holds that for us, and no more until we take it. */
+    struct work_source source;
 };
 
 struct conn {
     struct service *service;
     const struct client_protocol *wire;
     struct protocol_listener *protocol_listener;
-    void *all;                  /* as in its protocol_listener */
-    struct list member;         /* of service->conns */
-    struct list wake;           /* of service->wakes: it may be able to continue */
-    struct open_waiter opening; /* of service->opens */
-    union {                     /* a TCP connection or a Unix socket's */
+    void *all;          /* as in its protocol_listener */
+    struct list member; /* of service->conns */
+    /* Its sources (conn_io.h): requests, renewals that pass them, watches and late output. */
+    struct work_source work, renewal, feed, flush;
+    union { /* a TCP connection or a Unix socket's */
         uv_stream_t stream;
         uv_tcp_t tcp;
         uv_pipe_t pipe;
     };
     struct out out;
+    struct held_output held;
     struct tls_accept tls_accept; /* detects TLS and decrypts the input */
     struct buf in;
     uint64_t skips; /* bytes of future input to discard */
     bool greeted, reading, shaking, doomed, ending, closing;
+    bool is_readable;  /* its socket may have input that no step has read yet */
+    bool renewed_last; /* its latest request was a renewal */
+    bool retries;      /* conn_retry() */
+    bool is_behind; /* its events are (core/watch/feed.h), so other output is held back, */
+    bool is_notifying;    /* except while this is set */
     bool has_pinned;      /* it may own the snapshot of a listing (listing_pages.h) */
     bool has_changed_key; /* with a second hello, so its sessions may be another user's */
     bool one_by_one; /* set by the handler: take no message while a job is unanswered */
@@ -302,13 +276,11 @@ struct conn {
     size_t in_counted, out_counted; /* in the service's sums */
     size_t paused_len;     /* of a complete message that waits for its user's limits */
     uint64_t sent_counted; /* of out.written, in the metrics */
-    uint64_t read_round;   /* read_budget.h */
-    struct share share, event_share;
     struct address_member admission;
     struct conn_load load;
     uint32_t renewals;           /* among its jobs */
     size_t job_bytes;            /* of its jobs, as counted in jobs.bytes */
-    uint64_t number;             /* from 1: its flow (core/replica/fair.h) */
+    uint64_t number;             /* from 1: its flow (core/scheduler/account_id.h) */
     struct access_principal who; /* authenticate.h */
     uint64_t
         checked_access_zxid; /* 1 + the rules' zxid when its admission was last checked */
@@ -322,11 +294,9 @@ struct conn {
     uint8_t address
         [CLIENT_ADDRESS_BYTES]; /* of the client, without its port; 0: on this machine */
     char name[64];              /* chosen by the client; usually program@host:pid */
-    uint64_t work;              /* in total, in units of share.h */
     uint64_t parting_ms;        /* since when it is only drained; 0 = not parting */
     uv_shutdown_t *parting; /* NULL: its output is not flushed yet, or it is not parting */
     struct list queued, started, confirmed, answered; /* of jobs: J1 */
-    struct list queries;                              /* those in query_queue.h */
     uint64_t asked_count, answered_count;             /* totals */
     uint64_t last; /* the number of the job that ends it (job.ends); 0: none */
     uint32_t jobs, reads, writes; /* reads, writes: started and confirmed, not calls */
@@ -336,8 +306,6 @@ struct conn {
     uint32_t aheads;                     /* of its jobs: JOB_ASKED_AHEAD */
     bool feed_waits;                     /* for room in its output: watches.c */
     bool sends_pages;                    /* a snapshot is in progress: watches.c */
-    uint64_t page_turn;                  /* the iteration of its latest page */
-    size_t event_bytes;                  /* of events in `out`, at most */
     uint64_t progress_ms, progress_zxid; /* of the last progress notification: watches.c */
     struct list sessions;                /* of struct attachment */
     struct list auxiliaries;             /* of struct attachment */
@@ -357,16 +325,13 @@ struct service {
     uv_timer_t sweep;
     /* In `conns`; the head of that list: no sweep is in progress. */
     struct list *sweep_next;
-    uint64_t swept_ms;    /* when the sweep last continued */
-    uint64_t deferred_ms; /* of the last flush, if it left deferred output; else 0 */
-    uv_idle_t backlog;    /* keeps the loop awake while work waits for a budget */
-    struct read_budget reads;
-    size_t prefetch_bytes;    /* job_prefetch.c */
-    uint32_t page_prefetches; /* watches.c */
-    struct open_queue opens;
-    struct out_queue dirties, deferred; /* the latter's outs contain only notifications */
-    void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */
-    void (*before_reply)(struct conn *c);  /* watches_review() */
+    struct work_source sweeping, reclaiming; /* the latter frees ended watches */
+    size_t prefetch_bytes;                   /* job_prefetch.c */
+    uint32_t page_prefetches;                /* watches.c */
+    struct list dirties, deferred;           /* of outs; the latter's contain only events */
+    void (*resume)(struct conn *c);          /* conn_resume() */
+    void (*on_conn_close)(struct conn *c);   /* releases what higher modules hold for it */
+    void (*before_reply)(struct conn *c);    /* watches_review() */
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
     struct {
         uint64_t period_ends_ms, lines; /* the rate limit */
@@ -381,19 +346,31 @@ struct service {
     bool has_lost_acls; /* MARKER_LOST_ACLS exists */
     uint64_t installs;  /* of snapshots; each changes the state without transactions */
     bool installing;    /* a peer's snapshot is about to replace the state */
-    struct list conns, wakes;
+    struct list conns;
     uint32_t conns_count, conns_max;
     struct admission admission;
     uint64_t conns_ever;
     uint64_t started_ms;
     uint64_t now_us;             /* of this iteration; 0: not read yet */
     struct scheduler *scheduler; /* owned; the replica borrows it */
-    struct shares shares;
+    uint64_t iteration;          /* of the loop, from 1 */
+    bool has_begun;              /* the scheduler's stage, in this iteration */
+    struct slice {               /* the current step of a connection: conn.h */
+        struct conn *conn;       /* NULL: there is none */
+        size_t unclocked_bytes;
+        bool is_over, only_renewals;
+    } slice;
+    struct event_time { /* of this iteration: watches.c */
+        uint64_t unclocked_steps;
+        uint64_t clocked_us; /* the last reading within the transaction; 0: none */
+        uint64_t spent_us;
+        bool is_live; /* a transaction is being applied */
+    } event_time;
+    struct event_acls event_acls;
+    size_t repeated_bytes; /* of the stored results that this iteration has sent again */
+    bool is_repeating;     /* the transaction that is being applied returns such a result */
     struct meter meter;
-    struct pulse pulse;
-    bool is_flush_behind;       /* the last iteration had no time to flush all responses */
     size_t in_bytes, out_bytes; /* incomplete input and unread output of all connections */
-    struct list queries;        /* deferred jobs: query_queue.h */
     struct attached attached;
     /* Pairs of session and zxid: attached here, but not yet announced to other servers. */
     struct buf announced;
@@ -413,10 +390,15 @@ struct service {
 /* Reads the clock once per loop iteration. Use it only for statistics. */
 uint64_t service_now_us(struct service *s);
 
-/* To be looked at in this turn: it may go on, or is to be closed. Safe anywhere. */
+static inline uint64_t conn_spent_us(const struct conn *c)
+{
+    return c->work.spent_us + c->renewal.spent_us + c->feed.spent_us + c->flush.spent_us;
+}
+
+/* The connection may be able to continue, or is to be closed. Safe anywhere. */
 static inline void conn_wake(struct conn *c)
 {
-    if (!c->closing && list_empty(&c->wake)) list_push(&c->service->wakes, &c->wake);
+    if (!c->closing) scheduler_wake(c->service->scheduler, &c->work);
 }
 
 #endif

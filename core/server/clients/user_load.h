@@ -2,10 +2,8 @@
  * the user's limits (core/access/user_shares.h).
  *
  *     requests in flight, their bytes   the user's connections are not read
- *     unread output                     its reads wait; stalled connections are closed
+ *     unread output                     its reads and events wait; stalled connections are closed
  *     request rate                      its requests wait in their connections' queues
- *     the server's time                 its reads, queries, reports, replays and large
- *                                       messages wait (core/access/user_pace.h)
  *
  * These limits slow a user down and return no errors. Paused connections resume in the
  * order in which they were paused. Sessions survive the limits: a connection may always
@@ -25,23 +23,21 @@
 #define LOAD_UNAUTHENTICATED "(unauthenticated)" /* no user can have this name */
 
 enum {
-    LOAD_REQUESTS_MIN = 2,       /* one slow request and a renewal */
-    LOAD_SMALL_BYTES = 1024,     /* a message that is taken even at the limit of bytes */
-    LOAD_LARGE_BYTES = 32 << 10, /* a smaller message is decoded within a millisecond */
-    LOAD_LITTLE_OUTPUT_BYTES = 1 << 20,
+    LOAD_REQUESTS_MIN = 2,          /* one slow request and a renewal */
+    LOAD_SMALL_BYTES = 1024,        /* a message that is taken even at the limit of bytes */
+    LOAD_SMALL_OUTPUT_BYTES = 4096, /* of a connection; it passes SERVICE_OUT_AIM */
 };
 
 void user_loads_init(struct service *s);
 void user_loads_fini(struct service *s);
-/* Calls `resume` for paused connections, as far as their users are below their limits. */
-void user_loads_turn(struct service *s, void (*resume)(struct conn *c));
-bool user_loads_again(const struct service *s);
+/* Schedules the paused connections whose users are below their limits again. */
+void user_loads_wake(struct service *s);
 /* Logs the limits that were reached, each at most once in ten seconds. */
 void user_loads_sweep(struct service *s);
 struct user_load *user_load_of(struct service *s,
                                struct bytes name); /* NULL if it is empty */
 
-/* Moves all that the connection holds to `user`, which may be NULL. */
+/* Moves the connection's work, and all that it holds, to `user`, which may be NULL. */
 void load_assign(struct conn *c, struct user_load *user);
 /* The limit of `to` that load_assign() would exceed, or SHARE_KINDS. */
 enum share_kind load_exceeded_by_move(const struct conn *c, const struct user_load *to);
@@ -53,51 +49,21 @@ void load_orphan_answered(struct service *s, uint64_t tag);
 
 /* When one of these returns false, the connection is paused and will be resumed. */
 bool load_may_take(struct conn *c, size_t message_bytes);
-bool load_may_report(struct conn *c); /* after false, the same message is taken again */
-void load_reported(struct conn *c, uint32_t cpu_ms); /* must follow if that was true */
-bool load_may_replay(struct conn *c);
-bool load_may_answer(const struct job *j);
+bool load_may_output(struct conn *c, size_t bytes); /* 0 bytes: their number is unknown */
 bool load_may_start(const struct job *j);
 void load_started(const struct job *j);
-/* One read had so many TLS records that it took a large part of the read budget. */
-void load_note_many_records(const struct conn *c);
-/* Charges decoding or a report, in steps (meter.h). Only such work then waits,
- * and reads do not delay it. */
-void load_charge_bulk(const struct conn *c, uint64_t steps);
-/* For a read that takes many iterations: other users' work keeps yielding to it. */
-void load_note_active(const struct conn *c);
-/* A user's first replay of a transaction is free, because other users can make it expensive. */
-void load_charge_replay(const struct conn *c, uint64_t zxid, uint64_t steps);
-/* Charges a read or a query to its user's share of the server's time. */
-void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
-                      uint32_t cpu_ms);
 /* A write was applied. Its user counts as active even if it is connected to another server,
  * because its writes wait for this server's votes. */
 void user_loads_note_write(struct service *s, uint64_t by);
+void user_loads_report_writers(struct service *s); /* to the scheduler, after the batch */
 
 bool load_output_is_full(const struct conn *c);
-/* The server is behind with sending more than `total_max` bytes, and more than a little of that is
- * for this user. Connections without a user count as one. */
-bool load_outruns_flush(const struct conn *c, size_t total_max);
-bool load_may_output(
-    struct conn *c); /* False: the connection is resumed when there is room. */
-bool load_is_modest(const struct conn *c);    /* share_of_user_is_modest() */
-bool load_is_tired(const struct conn *c);     /* its user has had its share of this turn */
-bool load_is_overdrawn(const struct conn *c); /* and as much again */
-/* Most of what it receives would have to wait, or a large read would delay the other connections. */
-bool load_reads_little(const struct conn *c);
 
-/* share_large_must_wait(). Responses that outran the flush would get connections closed at
- * SERVICE_OUT_MAX. Some turns are exempt, because smaller responses can keep the flush behind. */
-static inline bool load_large_must_wait(struct conn *c)
+/* The account for events, snapshots and replays. The connections without a user share one, or a change
+ * with thousands of watchers would put as many accounts before each request. */
+static inline uint64_t load_delivery_account(const struct user_load *user)
 {
-    enum { EXEMPT_EVERY = 16 };
-    struct service *s = c->service;
-
-    if (s->is_flush_behind && s->out_bytes > SERVICE_OUT_MAX / 2 &&
-        s->shares.turn % EXEMPT_EVERY != 0)
-        s->shares.large_bytes = SHARE_LARGE_TURN_BYTES;
-    return share_large_must_wait(&s->shares, &c->load.large_ticket);
+    return user == NULL ? ACCOUNT_CALLS : user->account_id;
 }
 
 /* The request keeps or ends a session, so most limits let it pass. */

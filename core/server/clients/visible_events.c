@@ -75,7 +75,7 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
         if (who != NULL && !who->only_notes)
             meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
         same = firings_check(c, &f[i], *count - i, since, may);
-        if (same == 0 || meter_events_are_over(c)) return false;
+        if (same == 0) return false;
         if (may && hides) buf_put(chosen, &f[i], same * sizeof *f);
         if (!may && !hides) buf_put(chosen, f, i * sizeof *f);
         hides |= !may;
@@ -88,17 +88,5 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
 
 bool visible_events_skip(struct conn *c, struct bytes path)
 {
-    const bool is_reviewed =
-        driver_tally(c->service->driver)->access_zxid <= c->reviewed_zxid;
-    const uint64_t key_steps = is_reviewed ? 0 : 2 * METER_NODE_STEPS;
-
-    if (c->load.user == NULL ||
-        !meter_afford(c, key_steps + path.len / METER_NAME_BYTES, 0))
-        return false;
-    if (!is_reviewed && !conn_rules_are_compiled(c)) return false;
-    c->service->meter.steps = 0;
-    const bool may = may_read(conn_authorize(c), path, &c->service->meter.steps);
-
-    meter_events_end(c, 0);
-    return !may;
+    return !may_read(conn_authorize(c), path, &c->service->meter.steps);
 }

@@ -15,7 +15,7 @@ static inline bool resumes_watches(const struct conn *c)
 bool visible_events_choose(const struct conn *c, uint64_t zxid,
                            const struct changes *changes,
                            const struct watch_firing **firings, size_t *count);
-/* True if the event is hidden. False also if there is no time to check, and a hidden event then causes `lagged`. */
+/* True if the event is hidden. */
 bool visible_events_skip(struct conn *c, struct bytes path);
 
 #endif

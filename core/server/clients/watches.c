@@ -8,6 +8,7 @@
 #include "core/base/log.h"
 #include "core/base/os_time.h"
 #include "core/server/clients/acl_reads.h"
+#include "core/server/clients/event_acls.h"
 #include "core/server/clients/job_finish.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
@@ -33,15 +34,7 @@ struct recheck {
     const struct conn *conn;
     uint64_t since;
     bool same_rules; /* they have already allowed every watch */
-    uint32_t began_ms; /* as if the iteration's reviews had run without a pause */
 };
-
-/* Disk waits for keys and rules count twice, which keeps them below 70 ms in one iteration. */
-static uint32_t review_clock_ms(const struct service *s)
-{
-    return quarantine_cpu_ms(driver_quarantine(s->driver)) +
-           (uint32_t) (2 * kv_waited_us(driver_view(s->driver)) / 1000);
-}
 
 /* Nodes of a tree may have become visible or hidden without an event. A client that resumed the
  * watch with a zxid after the change would never learn that. */
@@ -51,21 +44,7 @@ static bool may_keep(void *ctx, const struct watch_spec *w)
 
     if (resumes_watches(r->conn) && w->what == WATCH_TREE && w->since < r->since)
         return false;
-    if (r->same_rules) return true;
-    return review_clock_ms(r->conn->service) - r->began_ms < METER_REVIEWS_END_MS &&
-           permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
-}
-
-static bool keeps_none(void *ctx, const struct watch_spec *w)
-{
-    (void) ctx;
-    (void) w;
-    return false;
-}
-
-bool watches_reviews_are_spent(const struct service *s)
-{
-    return share_spent(&s->shares, &s->meter.reviews) >= METER_REVIEWS_MS;
+    return r->same_rules || permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
 }
 
 /* True if may_keep() would keep every watch. This compiles the user's rules if necessary. */
@@ -85,54 +64,24 @@ static void recheck(struct conn *c, uint64_t changed)
                          .since = conn_permissions_since(c),
                          .same_rules = rules != 0 && rules == c->watch_rules };
 
-    r.began_ms = review_clock_ms(c->service) - c->service->meter.reviews.spent;
     c->watch_rules = rules;
     feed_review(&c->service->feed, owner_of(c), (r.since != 0 ? r.since : changed) - 1,
                 may_keep, &r);
 }
 
-/* One change of a role can affect thousands of users, and an event cannot wait until all their
- * rules are compiled. False: there was no time left, and all the connection's watches lagged. */
-static bool recheck_in_time(struct conn *c, uint64_t changed)
+static bool needs_review(const struct conn *c)
 {
-    struct service *s = c->service;
-    struct share *reviews = &s->meter.reviews;
-    const uint32_t began_ms = review_clock_ms(s);
-
-    if (reviews->turn != s->shares.turn) *reviews = (struct share){ .turn = s->shares.turn };
-    const bool in_time = !watches_reviews_are_spent(s) ||
-                         (reviews->spent < 2 * METER_REVIEWS_END_MS &&
-                          conn_rules_are_compiled(c) && is_unaffected(c));
-
-    if (in_time) recheck(c, changed);
-    reviews->spent += review_clock_ms(s) - began_ms;
-    if (!in_time) feed_review(&s->feed, owner_of(c), c->reviewed_zxid, keeps_none, NULL);
-    return in_time;
-}
-
-/* Prepares for a message about the transaction `zxid`. */
-static bool review(struct conn *c, uint64_t zxid)
-{
-    const uint64_t changed = driver_tally(c->service->driver)->access_zxid;
-
-    if (changed > c->reviewed_zxid) {
-        const bool in_time = recheck_in_time(c, changed);
-
-        c->reviewed_zxid = changed;
-        if (!in_time) return false;
-    }
-    if (zxid > c->reviewed_zxid) c->reviewed_zxid = zxid;
-    return true;
+    return c->who.key > PRINCIPAL_ADMIN &&
+           driver_tally(c->service->driver)->access_zxid > c->reviewed_zxid;
 }
 
 /* A connection without watches needs no compiled rules. */
-static void review_now(struct conn *c)
+static void review(struct conn *c)
 {
-    const struct driver *d = c->service->driver;
+    const uint64_t changed = driver_tally(c->service->driver)->access_zxid;
 
-    if (driver_tally(d)->access_zxid <= c->reviewed_zxid || watches_count(c) > 0)
-        (void) review(c, driver_zxid(d));
-    else c->reviewed_zxid = driver_tally(d)->access_zxid;
+    if (watches_count(c) > 0) recheck(c, changed);
+    c->reviewed_zxid = changed;
 }
 
 void watches_note_rules(struct conn *c)
@@ -146,45 +95,98 @@ void watches_note_rules(struct conn *c)
 
 void watches_review(struct conn *c)
 {
-    if (c->who.key > PRINCIPAL_ADMIN && resumes_watches(c) && conn_hears(c)) review_now(c);
+    if (needs_review(c) && resumes_watches(c) && conn_hears(c) && !c->is_behind) review(c);
 }
 
-static void review_owner(uint64_t owner)
+/* One change of a role can affect thousands of users, whose rules must then be compiled. */
+void watches_postpone_review(struct conn *c)
 {
-    watches_review(conn_of(owner));
-}
-
-void watches_turn(struct service *s)
-{
-    if (s->config->access == ACCESS_CLOSED) feed_each_loading(&s->feed, review_owner);
-    /* An iteration has several turns, and steps can be far slower than their estimate. */
-    if (share_spent(&s->shares, &s->meter.feed) >= METER_SLICE_CPU_MS) return;
-    const uint32_t began_ms = meter_cpu_ms(&s->meter);
-
-    feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
-    share_overdraw(&s->shares, &s->meter.feed, meter_cpu_ms(&s->meter) - began_ms);
+    if (needs_review(c) && resumes_watches(c) && watches_count(c) > 0)
+        feed_defer(&c->service->feed, owner_of(c));
 }
 
 /* --- notifications --- */
 
-/* When the server's memory for output is nearly used up, those who hold it get no more. */
-static size_t event_room(struct conn *c, size_t queued)
+/* A connection that is ending still gets the events that precede its held responses. */
+static bool gets_events(const struct conn *c)
 {
-    const bool holds_much =
-        c->load.user == NULL ? queued >= CONN_DEFERRED_BYTES_MAX : load_output_is_full(c);
-    const bool is_short = holds_much && c->service->out_bytes > SERVICE_EVENTS_MAX;
-    const size_t max = is_short ? CONN_EVENT_BYTES_MIN : CONN_EVENT_BYTES_MAX;
-
-    if (c->event_bytes > queued) c->event_bytes = queued; /* the rest was written */
-    return c->event_bytes < max ? max - c->event_bytes : 0;
+    if (c->ending && held_output_bytes(&c->held) == 0) return false;
+    return !c->closing && !c->doomed && c->parting_ms == 0;
 }
 
-static bool encode(struct conn *c, uint64_t zxid, const struct changes *changes,
+void watches_schedule(struct conn *c)
+{
+    if (!c->closing) scheduler_wake(c->service->scheduler, &c->feed);
+}
+
+static void on_wake(void *ctx, uint64_t owner)
+{
+    (void) ctx;
+    watches_schedule(conn_of(owner));
+}
+
+static void on_fell_behind(void *ctx, uint64_t owner)
+{
+    conn_of(owner)->is_behind = true;
+    on_wake(ctx, owner);
+}
+
+/* Held responses count toward the limits on output, and only events can release them. */
+static bool on_has_room(void *ctx, uint64_t owner, size_t bytes)
+{
+    struct conn *c = conn_of(owner);
+    const size_t queued = out_queued(&c->out);
+
+    if (!gets_events(c)) return true;
+    if (needs_review(c)) {
+        on_wake(ctx, owner);
+        return false;
+    }
+    if (queued == 0 && held_output_bytes(&c->held) > 0) return true;
+    if (queued < CONN_EVENT_BYTES_AIM && load_may_output(c, bytes)) return true;
+    c->feed_waits = true;
+    return false;
+}
+
+/* The steps before a transaction's first reading of the clock count with their estimate. */
+static bool on_has_time(void *ctx, uint64_t steps)
+{
+    struct service *s = ctx;
+    struct event_time *t = &s->event_time;
+
+    if (t->is_live && (steps > SLICE_WATCH_STEPS || t->spent_us >= STAGE_US)) return false;
+    t->unclocked_steps += steps;
+    if (t->unclocked_steps < CLOCK_EVERY_BYTES / WATCH_STEP_BYTES) return true;
+    const uint64_t estimate_us = t->unclocked_steps / METER_STEPS_OF_A_US;
+
+    t->unclocked_steps = 0;
+    if (!t->is_live) return !scheduler_should_yield(s->scheduler);
+    const uint64_t now_us = scheduler_now_us(s->scheduler);
+
+    t->spent_us += t->clocked_us == 0 ? estimate_us : now_us - t->clocked_us;
+    t->clocked_us = now_us;
+    return true;
+}
+
+void watches_txn(struct service *s, const struct txn *t, uint64_t zxid)
+{
+    s->event_time.is_live = true;
+    s->event_time.clocked_us = 0;
+    feed_txn(&s->feed, t, zxid);
+    s->event_time.is_live = false;
+    if (t->ops.len > 0 && feed_listens(&s->feed)) event_acls_keep(s, zxid);
+}
+
+static void encode(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *f, size_t count)
 {
-    if (!visible_events_choose(c, zxid, changes, &f, &count)) return false;
-    if (count > 0) c->wire->events(c, zxid, changes, f, count);
-    return !meter_events_are_over(c);
+    const bool has_responses = out_is_dirty(&c->out);
+
+    c->is_notifying = true;
+    c->wire->events(c, zxid, changes, f, count);
+    c->is_notifying = false;
+    if (out_queued(&c->out) > c->out_counted + LOAD_SMALL_OUTPUT_BYTES) conn_count_output(c);
+    if (!has_responses) out_defer(&c->out, &c->service->deferred);
 }
 
 static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
@@ -194,50 +196,16 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
     struct conn *c = conn_of(owner);
     struct service *s = ctx;
 
-    if (conn_hears(c) && c->who.key > PRINCIPAL_ADMIN && !review(c, zxid)) return false;
-    if (!conn_hears(c)) return true;
-    const size_t queued = out_queued(&c->out), before = c->out.pending.len;
-    const bool defers = !out_is_dirty(&c->out) && queued < CONN_DEFERRED_BYTES_MAX;
+    if (!gets_events(c)) return true;
+    if (c->is_behind) held_output_release(&c->held, zxid - 1, &c->out);
+    s->meter.steps = 0;
+    const bool may_continue = !event_acls_are_lost(s, zxid) &&
+                              visible_events_choose(c, zxid, changes, &f, &count);
 
-    meter_events_begin(c, event_room(c, queued));
-    const bool fits = encode(c, zxid, changes, f, count);
-
-    meter_events_end(c, c->out.pending.len - before);
+    if (may_continue && count > 0) encode(c, zxid, changes, f, count);
     watch_space_clear(&s->chosen);
-    if (!fits) {
-        out_truncate(&c->out, before);
-        return false;
-    }
-    const size_t after = out_queued(&c->out);
-
-    c->event_bytes += after - queued;
-    if (c->event_bytes == 0) feed_read(&s->feed, owner); /* the events were hidden from it */
-    if (after > c->out_counted + CONN_EVENT_BYTES_MIN) conn_count_output(c);
-    if (defers) out_defer(&c->out, &s->deferred.arrived);
-    return true;
-}
-
-static bool on_afford(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
-{
-    (void) ctx;
-    return meter_afford(conn_of(owner), steps, watches);
-}
-
-static bool on_evicts(uint64_t owner, uint32_t visits)
-{
-    struct conn *c = conn_of(owner);
-    struct service *s = c->service;
-
-    if (meter_may_visit(c, visits)) return false;
-    if (share_spent(&s->shares, &s->meter.evictions) == 0) {
-        log_line(LOG_WARN, "clients",
-                 "msg=\"closing connections whose watches take too long\" user=%s watches=%zu "
-                 "text=\"set fewer watches on the same nodes\"", c->load.user->usage.name, watches_count(c));
-    }
-    share_overdraw(&s->shares, &s->meter.evictions, 1);
-    conn_doom(c);
-    watches_forget(c);
-    return true;
+    s->event_time.unclocked_steps += s->meter.steps;
+    return may_continue;
 }
 
 static bool on_hides(uint64_t owner, struct bytes path)
@@ -245,13 +213,19 @@ static bool on_hides(uint64_t owner, struct bytes path)
     return visible_events_skip(conn_of(owner), path);
 }
 
+/* A protocol without this notification ends the connection. Its client restores its watches from the
+ * last zxid that it has seen, so it must not see the held responses. */
 static void on_lagged(void *ctx, uint64_t owner, uint64_t zxid, const uint64_t *ids,
                       size_t count)
 {
     struct conn *c = conn_of(owner);
 
     (void) ctx;
-    if (conn_hears(c)) c->wire->lagged(c, zxid, ids, count);
+    if (!gets_events(c)) return;
+    c->is_notifying = true;
+    c->wire->lagged(c, zxid, ids, count);
+    c->is_notifying = false;
+    if (c->ending) held_output_clear(&c->held);
 }
 
 /* --- snapshots --- */
@@ -285,7 +259,7 @@ struct page_node page_node_next(struct reader *nodes)
     return n;
 }
 
-/* Not for other output: the kernel's buffer absorbs bursts of events that would otherwise lag. */
+/* Not for other output: the kernel's buffer absorbs bursts of events. */
 static void set_sends_pages(struct conn *c, bool sends)
 {
     if (c->sends_pages != sends) out_limit_unsent(&c->out, sends ? CONN_BULK_BYTES_AIM : 0);
@@ -298,20 +272,10 @@ static void on_page(void *ctx, uint64_t owner, uint64_t id, uint64_t zxid, bool 
     struct conn *c = conn_of(owner);
 
     set_sends_pages(c, more);
-    c->page_turn = s->shares.turn;
-    feed_read(&s->feed, owner); /* the kernel has taken all earlier output */
     if (conn_hears(c)) c->wire->page(c, id, zxid, buf_bytes(&s->page), s->page_nodes, more);
     conn_count_output(c);
     buf_clear(&s->page);
     s->page_nodes = 0;
-}
-
-static struct user_turns *on_turns(void *ctx, uint64_t owner)
-{
-    struct user_load *u = conn_of(owner)->load.user;
-
-    (void) ctx;
-    return u == NULL ? NULL : &u->pages;
 }
 
 /* A prefetch outlives its watch, so no user's limit counts it. Further pages are read directly. */
@@ -364,26 +328,60 @@ static bool on_ahead(void *ctx, uint64_t snapshot, const struct walk *walk, int 
     return true;
 }
 
-/* --- catching up --- */
+/* --- steps --- */
 
-/* Responses alone must not starve a snapshot, so its first page of an iteration needs less room. */
-static bool on_waits(void *ctx, uint64_t owner)
+static void catch_up(struct conn *c)
 {
-    const struct service *s = ctx;
-    struct conn *c = conn_of(owner);
-    const bool had_page = c->page_turn == s->shares.turn;
-    const bool outruns_flush = load_outruns_flush(c, SERVICE_BULK_MAX);
+    struct feed *feed = &c->service->feed;
 
-    if (outruns_flush) (void) out_buf(&c->out); /* its flush wakes the feed */
-    c->feed_waits = outruns_flush || !load_may_output(c) || !load_may_replay(c) || c->out.busy ||
-                    out_queued(&c->out) >= (had_page ? CONN_BULK_BYTES_AIM : CONN_OUT_AIM);
-    return c->feed_waits;
+    feed_catch_up(feed, owner_of(c));
+    const uint64_t position = feed_position(feed, owner_of(c));
+
+    held_output_release(&c->held, position, &c->out);
+    c->is_behind = position != UINT64_MAX;
 }
 
-static void on_replayed(void *ctx, uint64_t owner, uint64_t zxid, uint64_t steps)
+enum step_result watches_step(struct conn *c)
 {
-    (void) ctx;
-    load_charge_replay(conn_of(owner), zxid, steps);
+    struct service *s = c->service;
+
+    c->feed_waits = false;
+    if (!gets_events(c)) return STEP_DONE;
+    if (needs_review(c)) review(c);
+    if (c->is_behind) catch_up(c);
+    if (c->is_behind) return c->feed_waits ? STEP_DONE : STEP_MORE;
+    feed_resume_replays(&s->feed, owner_of(c));
+    if (!feed_has_page(&s->feed, owner_of(c))) return STEP_DONE;
+    c->feed_waits = c->out.busy || !load_may_output(c, FEED_PAGE_BYTES);
+    if (c->feed_waits) return STEP_DONE;
+    feed_send_page(&s->feed, owner_of(c), driver_view(s->driver), driver_zxid(s->driver));
+    return STEP_MORE;
+}
+
+static enum step_result replay_step(struct work_source *source)
+{
+    struct replay_work *w = CONTAINER_OF(source, struct replay_work, source);
+
+    feed_replay(&w->service->feed, &w->group);
+    return list_empty(&w->group.replays) ? STEP_DONE : STEP_MORE;
+}
+
+static struct replay_group *on_wake_replays(void *ctx, uint64_t owner)
+{
+    struct service *s = ctx;
+    struct user_load *user = conn_of(owner)->load.user;
+    struct replay_work *w = user == NULL ? &s->loads.replays : &user->replays;
+
+    if (w->service == NULL) {
+        *w = (struct replay_work){ .service = s,
+                                   .source = { .step = replay_step,
+                                               .stage = STAGE_CLIENTS,
+                                               .account_id = load_delivery_account(user),
+                                               .user = user } };
+        list_init(&w->group.replays);
+    }
+    scheduler_wake(s->scheduler, &w->source);
+    return &w->group;
 }
 
 static struct blob *on_batch(void *ctx, uint64_t slot)
@@ -451,39 +449,14 @@ static bool answer_end(struct job *j, int code)
     return j->code == 0;
 }
 
-/* The response to `watch` has the node's stat, and thousands of watches can catch up at once.
- * Their responses must precede their next events, so loading the nodes is charged like events.
- * False: the watch has ended. */
-static bool load_watched_node(struct job *j)
-{
-    struct service *s = j->conn->service;
-    struct watch_list list = watch_list_of(j);
-    struct watch_args args;
-    struct node n;
-
-    CHECK(watch_list_next(&list, &args));
-    if (!meter_afford(j->conn, 0, 0)) {
-        watches_unarm(j->conn, args.id);
-        return false;
-    }
-    const uint64_t waited_us = kv_waited_us(driver_view(s->driver));
-
-    meter_begin(s);
-    if (node_read(driver_view(s->driver), args.path, &n) && meter_has_read_database(&s->meter))
-        meter_add(j->conn, METER_NODE_STEPS + node_bytes(&n) / WATCH_STEP_BYTES);
-    meter_add(j->conn, (kv_waited_us(driver_view(s->driver)) - waited_us) * SHARE_UNIT_BYTES);
-    meter_events_end(j->conn, 0);
-    return true;
-}
-
 static void on_ended(void *ctx, uint64_t tag, int code)
 {
     struct service *s = ctx;
     struct job *j = job_find(&s->jobs, tag);
 
     if (j == NULL) return;
-    if (code == 0 && j->kind == JOB_WATCHES && !load_watched_node(j)) code = ERR_LAGGED;
     (void) answer_end(j, code);
+    s->event_time.unclocked_steps += CLOCK_EVERY_BYTES; /* it may have read a large node */
     job_finish(j);
 }
 
@@ -492,18 +465,18 @@ void watches_init(struct service *s)
     const struct feed_io io = { .ctx = s,
                                 .events = on_events,
                                 .lagged = on_lagged,
-                                .waits = on_waits,
-                                .afford = on_afford,
+                                .has_room = on_has_room,
+                                .has_time = on_has_time,
+                                .fell_behind = on_fell_behind,
+                                .wake = on_wake,
+                                .wake_replays = on_wake_replays,
                                 .hides = on_hides,
-                                .evicts = on_evicts,
                                 .batch = on_batch,
-                                .replayed = on_replayed,
                                 .ended = on_ended,
                                 .node = on_node,
                                 .denies = on_denies,
                                 .page = on_page,
-                                .ahead = on_ahead,
-                                .turns = on_turns };
+                                .ahead = on_ahead };
 
     /* One ZooKeeper connection must not be able to take all watches. */
     const size_t needed = 2 * (size_t) s->config->zookeeper_watches_max;
@@ -657,9 +630,9 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
 {
     struct service *s = c->service;
 
-    if (s->driver != NULL && conn_hears(c)) review_now(c);
     if (out_queued(&c->out) == 0) set_sends_pages(c, false); /* it may have been cancelled */
-    if (now_ms - c->progress_ms < WATCH_PROGRESS_MS || s->driver == NULL) return;
+    if (needs_review(c) && watches_count(c) > 0) watches_schedule(c);
+    if (now_ms - c->progress_ms < WATCH_PROGRESS_MS || c->is_behind || needs_review(c)) return;
     if (c->wire->progress == NULL || !conn_hears(c) ||
         feed_count_of(&s->feed, owner_of(c)) == 0)
         return;
@@ -668,16 +641,4 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
     if (zxid == c->progress_zxid || out_queued(&c->out) > 0) return;
     c->progress_zxid = zxid;
     c->wire->progress(c, zxid);
-}
-
-/* What the kernel has taken is as good as read: it bounds that by itself. */
-void watches_written(struct conn *c)
-{
-    if (c->feed_waits && !c->out.busy) {
-        c->feed_waits = false;
-        feed_wake(&c->service->feed, owner_of(c));
-    }
-    if (c->event_bytes == 0 || out_queued(&c->out) > 0) return;
-    c->event_bytes = 0;
-    feed_read(&c->service->feed, owner_of(c));
 }

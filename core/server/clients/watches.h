@@ -1,22 +1,18 @@
 /* watches.h -- the clients' watches on their connections: the I/O of core/watch/feed.h,
  * where the rules stand. An owner is a connection.
  *
- * What a transaction fires goes into the connections' output at once, in one notification
- * each. A connection with too many bytes of events unread gets "lagged" in their place.
- *
- * Only the socket write is deferred (out.h), so a connection's events always precede its
- * later responses. */
+ * Events go into a connection's output when their transaction is applied, for STAGE_US of an iteration.
+ * A connection falls behind if that time is over, if its events would take more than a slice, if it has
+ * too much unread output, or if its permissions have changed. watches_step() then serves it in its turn.
+ * Meanwhile its reads wait, and its other output is held back (held_output.h). */
 #ifndef CORE_SERVER_CLIENTS_WATCHES_H
 #define CORE_SERVER_CLIENTS_WATCHES_H
 
 #include "core/server/clients/service_state.h"
 
 enum {
-    CONN_EVENT_BYTES_MAX = LIMIT(4 << 20, 64 << 10), /* events unread: then lagged */
-    CONN_EVENT_BYTES_MIN = 4096, /* the same, while the server is short of memory for output */
-    /* A connection with more output is written in this iteration. This limits the memory
-     * that deferral takes, and keeps deferral from causing "lagged". */
-    CONN_DEFERRED_BYTES_MAX = LIMIT(64 << 10, 1024),
+    /* Unread output at which events wait. It is below CONN_OUT_AIM, so that renewals are still read. */
+    CONN_EVENT_BYTES_AIM = LIMIT(256 << 10, 2048),
     /* Snapshots pause at this much unsent output, so responses wait little. */
     CONN_BULK_BYTES_AIM = LIMIT(64 << 10, 4096),
     WATCH_PROGRESS_MS = 5000, /* to those who hear nothing: how far that is all */
@@ -49,10 +45,12 @@ void watches_note_rules(struct conn *c);
 /* Ends the watches that a change of permissions has invalidated. Call it before the connection is
  * sent a message that can contain a zxid. */
 void watches_review(struct conn *c);
-/* True if further reviews in this iteration would end watches that they have no time to check. */
-bool watches_reviews_are_spent(const struct service *s);
-void watches_turn(struct service *s); /* continues catching up and snapshots */
-void watches_written(struct conn *c);                /* some of its output */
+/* The same for a message outside the connection's step, which is held back until the review. */
+void watches_postpone_review(struct conn *c);
+void watches_txn(struct service *s, const struct txn *t, uint64_t zxid); /* feed_txn() */
+/* One step of the connection's source `feed`: a review, catching up, or a page of a snapshot. */
+enum step_result watches_step(struct conn *c);
+void watches_schedule(struct conn *c); /* that source */
 void watches_sweep(struct conn *c, uint64_t now_ms); /* now and then */
 
 struct page_node { /* of a snapshot, as client_protocol.page is given them */

@@ -233,7 +233,6 @@ void driver_close(struct driver *d)
 {
     bool started = d->replica != NULL;
 
-    d->config.clients.pulse->beat = NULL;
     rival_check_stop(d->rival_check);
     if (d->peers != NULL) peers_stop(d->peers);
     if (started) replica_free(d->replica);
@@ -248,7 +247,6 @@ void driver_close(struct driver *d)
     uv_close((uv_handle_t *)&d->tick, NULL);
     uv_close((uv_handle_t *)&d->prepare, NULL);
     uv_close((uv_handle_t *)&d->check, NULL);
-    uv_close((uv_handle_t *)&d->polling_end, NULL);
 }
 
 void driver_free(struct driver *d)

@@ -15,7 +15,6 @@
 #define CORE_SERVER_LOOP_DRIVER_H
 
 #include "core/replica/replica.h"
-#include "core/server/loop/pulse.h"
 #include "core/server/setup/config.h"
 #include "core/server/setup/datadir.h"
 #include "core/server/peers/peers.h"
@@ -46,7 +45,6 @@ struct driver_clients { /* who asks; answers come within driver calls and turns 
     void (*flush)(void *ctx);
     /* Some of them watch something. */
     bool (*listens)(void *ctx);
-    struct pulse *pulse; /* the driver sets its `beat` while it is open */
 };
 
 struct driver_config {
@@ -58,7 +56,6 @@ struct driver_config {
     struct denials *denials; /* borrowed: core/access/denials.h */
     struct user_shares *shares; /* borrowed: core/access/user_shares.h */
     struct scheduler *scheduler; /* borrowed */
-    bool owns_process; /* it may install a signal handler */
     /* This server is no member any more: it is to stop, and need not hurry. */
     void (*ended)(void *ctx);
     void *ctx;
@@ -114,7 +111,6 @@ void driver_quarantine_add(struct driver *d, uint64_t fingerprint, uint64_t left
 const struct tree_tally *driver_tally(const struct driver *d); /* of the applied tree */
 /* A chosen slot, as log_read() gives it. */
 int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p);
-/* Refilled at the start of each turn. */
 struct queries *driver_queries(struct driver *d);
 struct resolver *driver_resolver(struct driver *d); /* to look into: core/resolver/inspect.h */
 uint64_t driver_boot(const struct driver *d);

@@ -31,15 +31,11 @@ struct driver {
     bool gathers;                    /* what is ready to leave waits for more */
     bool has_installed; /* a snapshot, in this loop iteration */
     bool is_long;      /* the last turn did all that one may, and left some to this one */
-    uint64_t behind_iterations; /* long ones since it last kept up with its peers */
-    uint64_t busy_ms; /* when the last long iteration began */
-    uint32_t ended_cpu_ms; /* of the last iteration */
     struct waker wake; /* from the log's and the state's threads */
     atomic_bool awaits_sync; /* the log's thread must wake the loop after a sync */
     uint64_t wake_at_us;     /* as the waker was told last */
     uv_prepare_t prepare;
     uv_check_t check;
-    uv_signal_t polling_end; /* pulse_end_polling() */
     uint64_t began_ns, ended_ns; /* by uv_hrtime(): this iteration, and the previous one */
     uint64_t boot;
     uint64_t durable, trimmed; /* what the replica or the log was told last */

@@ -1,5 +1,4 @@
 /* driver_turn.c -- one iteration of the event loop, in the order that driver.h gives. */
-#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
@@ -12,12 +11,7 @@
 #include "core/server/peers/membership.h"
 #include "core/server/peers/stats.h"
 
-enum {
-    PAUSE_POLL_US = 1000,  /* how often the work of a paused user is tried again */
-    BEHIND_ITERATIONS = 4, /* long ones, with more frames than an inlet may deliver ... */
-    BEHIND_MS = 200,       /* ... or with this lag */
-    ROUNDS_MAX = 4,        /* of starting requests in one turn */
-};
+enum { ROUNDS_MAX = 4 }; /* of starting requests in one turn */
 
 /* What began or ended within this turn. */
 static void follow_snapshots(struct driver *d)
@@ -103,24 +97,18 @@ static void log_role(struct driver *d)
     say_role(&s);
 }
 
-static uint32_t cpu_ms(struct driver *d)
-{
-    return quarantine_cpu_ms(driver_quarantine(d));
-}
-
-/* Answers may allow further requests to start, which belong to this turn still. Each round has its
- * own budgets, so they end when the CPU clock ticks, or those budgets would add up. */
+/* Answers may allow further requests to start, which belong to this turn still. */
 static void rounds(struct driver *d)
 {
     const struct driver_clients *c = &d->config.clients;
-    const uint32_t began_cpu_ms = cpu_ms(d);
 
-    for (int i = 0; i < ROUNDS_MAX && (i == 0 || cpu_ms(d) == began_cpu_ms); i++) {
+    for (int i = 0; i < ROUNDS_MAX; i++) {
         c->turn(c->ctx);
         d->gathers = false;
         if (takes_part(d)) replica_turn(d->replica, clock_now());
-        /* One that is tired comes back after the loop has looked at its sockets and timers. */
-        if (!c->again(c->ctx) || replica_again(d->replica)) return;
+        if (!c->again(c->ctx) || replica_again(d->replica) ||
+            scheduler_stage_is_over(d->config.scheduler, STAGE_CLIENTS))
+            return;
     }
 }
 
@@ -143,15 +131,16 @@ static void wake_at(struct driver *d, uint64_t us)
 /* For what waits less than a tick. After a batch has gathered, paused work is tried too. */
 static void plan_wake(struct driver *d)
 {
-    struct user_shares *shares = d->config.shares;
+    const struct scheduler *s = d->config.scheduler;
 
     if (d->gathers) {
         wake_at(d, d->gather.wake_us);
-    } else if (shares->pausing ||
-               scheduler_state(d->config.scheduler, STAGE_LEADER) == STAGE_WAITING) {
-        wake_at(d, clock_us() + PAUSE_POLL_US);
+    } else if (d->config.shares->pausing ||
+               scheduler_state(s, STAGE_CLIENTS) == STAGE_WAITING ||
+               scheduler_state(s, STAGE_LEADER) == STAGE_WAITING) {
+        wake_at(d, clock_us() + RETRY_US);
     }
-    shares->pausing = false;
+    d->config.shares->pausing = false;
 }
 
 /* The log's thread stores its position and then reads the flag. The opposite order here ensures
@@ -194,26 +183,6 @@ static void count_iteration(struct driver *d)
     if (took_us > UINT64_C(1000) * d->config.config->heartbeat_ms) counters.stalls++;
 }
 
-/* A server that cannot keep up with its peers delays all its users, also those who only renew their
- * sessions. It then limits each user as if another one were active. */
-static bool resume_peers(struct driver *d)
-{
-    struct user_shares *shares = d->config.shares;
-    const uint64_t now_ms = uv_now(d->config.loop);
-    const bool was_paused = peers_resume(d->peers);
-    const bool lags = was_paused || replica_lag_ms(d->replica) >= BEHIND_MS;
-    /* An idle server lags because of its link or disk. */
-    const bool was_busy = was_paused || cpu_ms(d) - d->ended_cpu_ms >= PACE_LONG_MS;
-
-    d->ended_cpu_ms = cpu_ms(d);
-    if (was_busy) d->busy_ms = now_ms;
-    d->behind_iterations =
-        lags && now_ms < d->busy_ms + PACE_ACTIVE_MS ? d->behind_iterations + was_busy : 0;
-    shares->is_behind = d->behind_iterations >= BEHIND_ITERATIONS;
-    if (shares->is_behind) pace_note_active(shares, NULL, clock_now().now_ms);
-    return was_paused;
-}
-
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct driver *d = prepare->data;
@@ -238,31 +207,15 @@ static void on_prepare(uv_prepare_t *prepare)
     if (d->removed) follow_removal(d);
     if (d->role_changed) log_role(d);
     follow_snapshots(d);
-    d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
-    queries_turn(driver_queries(d)); /* before the next input, which runs queries too */
+    d->is_long = replica_again(d->replica);
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */
-    if (resume_peers(d) || c->again(c->ctx) || replica_again(d->replica) ||
+    if (peers_resume(d->peers) || c->again(c->ctx) || replica_again(d->replica) ||
         held_again(&d->held))
         waker_wake(&d->wake);
     plan_wake_on_sync(d);
     driver_plan_tick(d);
     count_iteration(d);
-}
-
-static void on_polling_end(uv_signal_t *handle, int number)
-{
-    (void) handle;
-    (void) number;
-}
-
-static void on_pulse(void *ctx)
-{
-    struct driver *d = ctx;
-
-    peers_excuse_silence(d->peers);
-    if (takes_part(d)) replica_heartbeat(d->replica, clock_now());
-    peers_flush(d->peers);
 }
 
 void driver_start_turns(struct driver *d)
@@ -276,9 +229,4 @@ void driver_start_turns(struct driver *d)
     uv_timer_start(&d->tick, driver_on_tick, TICK_MS, 0);
     uv_prepare_start(&d->prepare, on_prepare);
     uv_check_start(&d->check, on_check);
-    CHECK(uv_signal_init(loop, &d->polling_end) == 0);
-    if (d->config.owns_process)
-        CHECK(uv_signal_start(&d->polling_end, on_polling_end, PULSE_SIGNAL) == 0);
-    d->config.clients.pulse->beat = on_pulse;
-    d->config.clients.pulse->ctx = d;
 }

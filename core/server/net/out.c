@@ -11,63 +11,6 @@
 enum { KEEP_BYTES = 64 << 10 }; /* of an idle connection's buffers */
 enum { PIECE_BYTES = 4 << 20 };   /* of a backlog are encrypted in one iteration */
 
-struct out_value {
-    size_t refs, len;
-    size_t *account;
-    uint8_t data[];
-};
-
-struct out_shared {
-    struct out_shared *older;
-    struct out_value *value;
-    size_t at; /* the length of `pending` when it was appended */
-};
-
-struct out_value *out_value_new(struct bytes content, size_t *account)
-{
-    struct out_value *v = mem_alloc(sizeof *v + content.len);
-
-    CHECK(content.len > 0);
-    *v = (struct out_value){ .refs = 1, .len = content.len, .account = account };
-    memcpy(v->data, content.ptr, content.len);
-    *account += content.len;
-    return v;
-}
-
-void out_value_release(struct out_value *v)
-{
-    if (v == NULL || --v->refs > 0) return;
-    *v->account -= v->len;
-    free(v);
-}
-
-static void shared_pop(struct out *o)
-{
-    struct out_shared *newest = o->shared;
-
-    o->shared = newest->older;
-    o->shared_bytes -= newest->value->len;
-    out_value_release(newest->value);
-    free(newest);
-}
-
-/* Works from the end, so that each byte of `pending` moves once. */
-static void shared_insert(struct out *o)
-{
-    size_t end = o->pending.len;
-
-    buf_reserve(&o->pending, o->shared_bytes);
-    o->pending.len += o->shared_bytes;
-    for (; o->shared != NULL; shared_pop(o)) {
-        const struct out_value *v = o->shared->value;
-        uint8_t *at = o->pending.ptr + o->shared->at;
-
-        memmove(at + o->shared_bytes, at, end - o->shared->at);
-        memcpy(at + o->shared_bytes - v->len, v->data, v->len);
-        end = o->shared->at;
-    }
-}
-
 void out_init(struct out *o, uv_stream_t *stream, struct list *dirties)
 {
     *o = (struct out){ .stream = stream, .dirties = dirties };
@@ -100,30 +43,9 @@ struct buf *out_buf(struct out *o)
     return &o->pending;
 }
 
-void out_put_shared(struct out *o, struct out_value *v)
-{
-    struct out_shared *newest = mem_alloc(sizeof *newest);
-
-    v->refs++;
-    *newest = (struct out_shared){ o->shared, v, out_buf(o)->len };
-    o->shared = newest;
-    o->shared_bytes += v->len;
-}
-
-void out_truncate(struct out *o, size_t len)
-{
-    CHECK(len <= o->pending.len);
-    while (o->shared != NULL && o->shared->at > len) shared_pop(o);
-    o->pending.len = len;
-    if (o->pending.cap > 2 * len + KEEP_BYTES) {
-        o->pending.cap = len + KEEP_BYTES;
-        o->pending.ptr = mem_grow(o->pending.ptr, o->pending.cap);
-    }
-}
-
 size_t out_queued(const struct out *o)
 {
-    return o->pending.len + o->shared_bytes + o->backlog.len + o->writing.len + o->wire.len;
+    return o->pending.len + o->backlog.len + o->writing.len + o->wire.len;
 }
 
 size_t out_unacknowledged(const struct out *o)
@@ -174,7 +96,6 @@ struct buf *out_wire(struct out *o)
 
 void out_drop(struct out *o)
 {
-    while (o->shared != NULL) shared_pop(o);
     buf_clear(&o->pending);
 }
 
@@ -253,7 +174,7 @@ static bool tls_pending(struct out *o, size_t bytes_max)
 
 size_t out_unflushed(const struct out *o)
 {
-    return o->pending.len + o->shared_bytes + o->backlog.len - o->backlog_at;
+    return o->pending.len + o->backlog.len - o->backlog_at;
 }
 
 static int flush(struct out *o, size_t encrypted_max)
@@ -263,7 +184,6 @@ static int flush(struct out *o, size_t encrypted_max)
     list_remove(&o->dirty);
     list_remove(&o->deferred);
     if (o->busy) return 0;
-    if (o->shared != NULL) shared_insert(o);
     if (!tls_pending(o, encrypted_max)) return UV_EPROTO;
     if (ready->len == 0) return 0;
     const uv_buf_t all = uv_buf_init((char *)ready->ptr, (unsigned)ready->len);

@@ -9,11 +9,8 @@
  * its place. Until the handshake is done what is appended waits.
  *
  * Output that goes to many connections at once can be deferred: the out then waits in a
- * second list, which the owner flushes within a time budget. Deferred bytes stay in the same
+ * second list, which the owner flushes after the first. Deferred bytes stay in the same
  * buffer, so anything that is appended later flushes them too, and cannot overtake them.
- *
- * A large value that goes to many connections can be shared: it is copied into the buffer only
- * by the flush, so the copying falls under the same budget.
  *
  * Invariants: O1 bytes leave in the order they were appended. O2 at most one uv_write is
  * under way. O3 what was appended behind out_hold() never leaves but sealed. */
@@ -26,10 +23,7 @@
 #include "core/base/list.h"
 #include "core/tls/tls.h"
 
-enum {
-    OUT_SMALL_BYTES = 16 << 10,
-    OUT_LARGE_BYTES = 256 << 10, /* take as long to copy and encrypt as many small flushes */
-};
+enum { OUT_SMALL_BYTES = 16 << 10, OUT_LARGE_BYTES = 256 << 10 };
 
 struct out {
     uv_stream_t *stream;  /* borrowed */
@@ -48,9 +42,6 @@ struct out {
     bool busy;
     uint64_t written; /* bytes, of all time */
     uv_write_t *request;      /* NULL until the kernel first takes only part of a flush */
-    struct out_shared *shared; /* what belongs into `pending`, newest first */
-    size_t shared_bytes;
-    struct out_lanes *lanes; /* of its user (out_queue.h); may be NULL */
 };
 
 void out_init(struct out *o, uv_stream_t *stream, struct list *dirties);
@@ -59,15 +50,6 @@ void out_fini(struct out *o);
 
 /* To append to; the out becomes dirty. */
 struct buf *out_buf(struct out *o);
-/* A value for out_put_shared(). Its size counts in `*account` until its last release. */
-struct out_value *out_value_new(struct bytes content, size_t *account);
-void out_value_release(struct out_value *v); /* NULL is fine */
-/* Appends the value's bytes by reference. They count in out_queued(), but not in the length of
- * out_buf(). */
-void out_put_shared(struct out *o, struct out_value *v);
-/* Cuts out_buf() back to `len`, and removes the values that were appended at a greater length.
- * A large cut also frees its memory. */
-void out_truncate(struct out *o, size_t len);
 size_t out_queued(const struct out *o);
 size_t out_unflushed(const struct out *o); /* the part that a flush has still to encrypt or write */
 /* 0 if no write is waiting. Otherwise the bytes of that write and of the kernel's buffer, which

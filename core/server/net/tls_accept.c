@@ -193,11 +193,6 @@ void tls_accept_release_buffers(struct tls_accept *g)
     if (g->state == TLS_ACCEPT_OPEN) tls_release_buffers(g->tls_conn);
 }
 
-uint64_t tls_accept_records(const struct tls_accept *g)
-{
-    return g->state == TLS_ACCEPT_OPEN ? tls_records(g->tls_conn) : 0;
-}
-
 bool tls_accept_is_plain(const struct tls_accept *g)
 {
     return g->state == TLS_ACCEPT_PLAIN;

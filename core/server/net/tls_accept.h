@@ -55,7 +55,6 @@ void tls_accept_fini(struct tls_accept *g);  /* call after the last write has co
 /* Call when the connection is idle; see tls_release_buffers(). */
 void tls_accept_release_buffers(struct tls_accept *g);
 /* The TLS records received so far, or 0 unless TLS is established. */
-uint64_t tls_accept_records(const struct tls_accept *g);
 bool tls_accept_is_plain(const struct tls_accept *g);
 /* True if the other side has authenticated as a server of this cluster. */
 bool tls_accept_is_server(const struct tls_accept *g);

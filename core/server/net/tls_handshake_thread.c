@@ -9,10 +9,9 @@
 
 #include "core/base/check.h"
 #include "core/server/net/clock.h"
-#include "core/server/net/time_budget.h"
+#include "core/scheduler/tuning.h"
 
 enum { ADDRESS_TURNS = 64, TURN_OF_LARGE = ADDRESS_TURNS, TURNS };
-enum { DONE_BUDGET_US = 10000 }; /* of one loop iteration, for finished steps */
 
 struct handshake_thread {
     uv_poll_t poll;
@@ -93,7 +92,6 @@ static void *run(void *arg)
 static void on_done(uv_poll_t *poll, int status, int events)
 {
     struct handshake_thread *h = poll->data;
-    struct time_budget budget = { .now_us = clock_us, .limit_us = DONE_BUDGET_US };
     uint64_t count;
 
     (void) status;
@@ -102,11 +100,10 @@ static void on_done(uv_poll_t *poll, int status, int events)
     pthread_mutex_lock(&h->lock);
     list_splice(&h->finishing, &h->done);
     pthread_mutex_unlock(&h->lock);
-    while (!list_empty(&h->finishing) && time_budget_take(&budget)) {
+    for (int i = 0; i < ARRIVALS_PER_ITERATION && !list_empty(&h->finishing); i++) {
         struct handshake *s = LIST_FIRST(&h->finishing, struct handshake, queued);
 
         list_remove(&s->queued);
-        if (s->said.len > 0) time_budget_end_batch(&budget); /* any request may be slow */
         s->done(s);
     }
     if (!list_empty(&h->finishing)) wake_loop(h);

@@ -248,24 +248,16 @@ def a_paused_server_is_left_by_a_watcher_that_has_no_session():
 
 
 @rule
-def a_reader_that_does_not_read_is_told_that_it_lags():
+def a_reader_that_pauses_gets_every_event_before_its_next_response():
     top, follower = fresh(), cluster.follower()
-    pid, data = cluster.pid(follower), b"x" * 100000
     with Watcher(cluster.nodes[follower]) as w, Connection(cluster.addresses[0]) as c:
         w.call("watch", top, 1, value=True)
-        made = [c.call("set", top, data)["zxid"] for _ in range(300)]
+        made = [c.call("set", top, b"x" * 100000)["zxid"] for _ in range(300)]
         with cluster.connect(follower) as other:
             other.call("stat", top)
+            assert max(row["unread"] for row in other.call("client.list")["clients"]) < 1 << 20
         w.call("stat", top)
-        told = [z for z, _ in w.events]
-        same(told, made[:len(told)], "told without a gap")
-        assert len(told) < len(made), "the budget is less than all"
-        same(w.lagged, [[made[len(told)] - 1, [1]]], "told how far it is complete")
-        w.events.clear()
-        w.call("watch", top, 1, since=w.lagged[0][0])
-        same([z for z, _ in w.events], made[len(told):], "and the rest on demand")
-        with open("/proc/%d/status" % pid) as file:
-            print("# " + next(x for x in file if x.startswith("VmRSS")).strip())
+        same(([z for z, _ in w.events], w.lagged), (made, []))
 
 
 @rule

@@ -180,23 +180,6 @@ def many_are_armed_in_one_request_and_those_refused_are_named():
 
 
 @rule
-def only_the_watch_that_is_too_much_lags():
-    top, follower = fresh(), cluster.follower()
-    plant([top + "/quiet", top + "/noisy"])
-    with Watcher(cluster.nodes[follower]) as w, Connection(cluster.addresses[0]) as c:
-        w.call("watch", top + "/noisy", 1, value=True)
-        w.call("watch", top + "/quiet", 2)
-        made = [c.call("set", top + "/noisy", b"x" * 100000)["zxid"] for _ in range(200)]
-        with cluster.connect(follower) as other:
-            other.call("stat", top)
-        quiet = c.call("set", top + "/quiet", b"x")["zxid"]
-        w.call("stat", top)
-        told = [z for z, e in w.events if e[0][0] == 1]
-        same(w.lagged, [[made[len(told)] - 1, [1]]], "one lagged, and how far it was told")
-        assert w.events[-1] == (quiet, [[2, "changed", top + "/quiet"]]), w.events[-1]
-
-
-@rule
 def one_that_hears_nothing_is_told_how_far_that_is_everything():
     top = fresh()
     with Watcher(cluster.addresses[2]) as w, Connection(cluster.addresses[0]) as c:

@@ -1,6 +1,6 @@
 """hidden_costs.py -- work and memory stay bounded where a short response does not show them.
 
-Method: one secured server. The rules check charged work, memory and CPU time, but no elapsed time.
+Method: one secured server. The rules check memory and CPU time, but no elapsed time.
 """
 import glob
 import os
@@ -53,13 +53,6 @@ def assert_little_memory(connect, count):
 
 def clients():
     return root.call("client.list")["clients"]
-
-
-def work_of(method, *arguments, on=None):
-    c = on or cluster.connect("ann")
-    c.call("client.name", method)
-    c.call(method, *arguments)
-    return next(row["work"] for row in clients() if row["name"] == method)
 
 
 def cpu_seconds():
@@ -140,38 +133,6 @@ def the_audit_log_takes_linear_time_for_a_multi():
     zookeeper().do(zk.MULTI, repeated(zk.SET, zk.text(b"/app") + zk.at(""), 16000))
     wait_for(lambda: lines() == 16000, "each operation has a line")
     assert cpu_seconds() - before < 2, "%.1f s of CPU time" % (cpu_seconds() - before)
-
-
-@rule
-def a_listing_is_charged_for_the_waiting_calls_that_it_hides():
-    with cluster.root() as c:
-        c.call("create", "/tidelock/recipes/idle",
-               'return { wait = function(tx) tx:exists("/x") return tx:wait() end }', parents=True)
-        session = c.call("session.open", timeout_ms=60000)["id"]
-        for seq in range(1, 2001):
-            c.send("call", "idle.wait", None, session=session, seq=seq)
-        wait_for(lambda: root.call("status")["waiting_calls"] == 2000, "the calls wait")
-        assert work_of("recipe.waiting") > 100
-
-
-@rule
-def recipe_statistics_are_charged_for_each_owned_recipe_with_bindings():
-    source = "return { f = function() end, on = { { every = 86400000, run = 'f' } } }"
-    with cluster.connect("ann") as c:
-        for i in range(100):
-            c.call("create", "/tidelock/recipes/ann_%d" % i, source, parents=True)
-    assert work_of("recipe.stats") > 100
-
-
-@rule
-def the_check_of_a_grant_is_charged_for_the_node_that_it_loads():
-    with cluster.connect("ann") as c:
-        session = c.call("session.open", timeout_ms=60000)["id"]
-        c.call("create", "/app/own", b"", ephemeral=True, session=session, seq=1)
-        root.call("set", "/app/own", LARGE)
-        assert work_of("grant.watch", session, "/app/large", 1, on=c) < 100, "it is not its own"
-        assert work_of("grant.watch", session, "/app/own", 1, on=c) > 100
-        c.call("session.close", session)
 
 
 @rule

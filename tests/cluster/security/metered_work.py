@@ -4,14 +4,13 @@ watches (core/server/clients/meter.h).
 Method: one secured server. The rules check outcomes, peak memory and CPU time, but no elapsed time.
 """
 import os
-import signal
 import socket
 import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (Connection, Server, Skip, begin, free_port, loop_cpu_s,  # noqa: E402
+from tidelock import (Connection, Server, begin, free_port, loop_cpu_s,  # noqa: E402
                       make_folder, pack, refusal, rule, run, same, wait_for)
 import zk_client as zk  # noqa: E402
 
@@ -28,7 +27,7 @@ folder = make_folder()
 open_server = Server("--id", "1", "--data", folder, "--client", address, "--admin", "off",
                      "--zookeeper", port, "--log-keep-bytes", str(256 << 20))
 open_server.wait_serving(address)
-CHECK, MULTI_READ, ADD_WATCH, SYSTEM_ERROR, BAD_BYTES, DELETED = 13, 22, 106, -1, -5, 2
+CHECK, MULTI_READ, ADD_WATCH, SYSTEM_ERROR, DELETED = 13, 22, 106, -1, 2
 
 
 def peak_mib():
@@ -55,22 +54,17 @@ def watches_times_operations_lag_early_and_only_for_their_user():
     with watcher("greedy", 20000, "/app") as greedy, watcher("modest", 1, "/app") as modest:
         before = peak_mib()
         zxid = root.call("multi", [["set", path, b"x"] for path in NODES])["zxid"]
-        same(notes_of(greedy), [["lagged", [zxid - 1, list(ids)]]
-                                for ids in (range(1, 16385), range(16385, 20001))])
+        same(notes_of(greedy), [["lagged", [zxid - 1, list(range(1, 20001))]]])
         same([len(note[1][1]) for note in notes_of(modest)], [1000])
         assert peak_mib() - before < 64
 
 
 @rule
-def the_connections_of_a_user_share_one_pool():
-    """One connection's events fit into EVENT_OVERDUE_STEPS, which remain on a slow machine."""
-    greedy = [watcher("greedy", 50, "/app") for _ in range(160)]
-    with watcher("modest", 50, "/app") as modest:
-        root.call("multi", [["set", path, b"y"] for path in NODES])
-        same([note[0] for note in notes_of(modest)], ["events"])
-    same([note[0] for note in notes_of(greedy[0])], ["events"])
-    same([note[0] for note in notes_of(greedy[-1])], ["lagged"])
-    for c in greedy:
+def a_burst_reaches_every_connection_of_every_user():
+    watchers = [watcher("greedy", 2, "/app") for _ in range(100)] + [watcher("modest", 1, "/app")]
+    root.call("multi", [["set", path, b"y"] for path in NODES])
+    for c in watchers:
+        same([(note[0], len(note[1][1])) for note in notes_of(c)], [("events", len(NODES))])
         c.close()
 
 
@@ -154,23 +148,20 @@ def a_page_without_data_ends_early_if_its_nodes_are_large():
 
 
 @rule
-def unread_shared_values_count_and_only_their_holders_lag():
-    def value_watcher(*paths):  # a Unix socket buffers little
+def large_values_for_many_watchers_wait_for_memory_and_all_arrive():
+    def value_watcher():  # a Unix socket buffers little
         c = Connection("unix:" + os.path.join(folder, "admin.sock"), timeout=60)
-        c.call("watch.many", [[i + 1, path, {"value": True}] for i, path in enumerate(paths)])
+        c.call("watch", "/values", 1, recursive=True, value=True)
         return c
 
-    paths = ["/value%d" % i for i in range(4)]
-    stuck = [value_watcher(*paths) for _ in range(60)]  # 60 times 4 MB exceed 192 MiB
-    with value_watcher("/healthy") as healthy, Connection(address, timeout=60) as writer:
-        writer.call("create", paths[0], bytes(1000000))
-        for c in stuck:
-            c.socket.recv(1, socket.MSG_PEEK)  # its socket is now full
-        for path in paths[1:] + ["/healthy"]:
+    paths = ["/values/%d" % i for i in range(5)]
+    with Connection(address, timeout=60) as writer:
+        writer.call("create", "/values", b"")
+        slow = [value_watcher() for _ in range(60)]  # their events exceed 256 MiB
+        for path in paths:
             writer.call("create", path, bytes(1000000))
-        same([note[0] for note in notes_of(healthy, "/")], ["events"])
-    same([note[0] for note in notes_of(stuck[-1], "/")], ["events"] * 3 + ["lagged"])
-    for c in stuck:
+    for c in slow:
+        same([note[1][1][0][2] for note in notes_of(c, "/")], paths)
         c.close()
 
 
@@ -254,20 +245,6 @@ def large_directory(client, path):
 
 
 @rule
-def a_discarded_response_is_charged():
-    client = zk.Client([port], 40000)
-    large_directory(client, "/discarded")
-    with Connection(address) as c:
-        def work():
-            return [row for row in c.call("client.list")["clients"]
-                    if row["wire"] == "zookeeper"][-1]["work"]
-        same(client.do(zk.CHILDREN, zk.seen("/discarded"))[0], zk.OK)
-        before = work()
-        same(multi_read(client, "/discarded", 40, zk.CHILDREN), BAD_BYTES)
-        assert work() - before > 30000, work() - before
-
-
-@rule
 def the_listings_of_a_connection_do_not_multiply_the_cost_of_its_events():
     client, deep = zk.Client([port], 40000), "/d" * 500
     directories = ["/%03500d" % i for i in range(4)]
@@ -289,29 +266,6 @@ def the_listings_of_a_connection_do_not_multiply_the_cost_of_its_events():
         for path in directories:
             same(client.do(zk.CHILDREN, zk.seen(path))[0], zk.OK)
         assert min(seconds_of(sets) for _ in range(2)) < 2 * without + 0.05
-
-
-@rule
-def watches_that_catch_up_together_lag_if_their_nodes_are_too_large():
-    paths = ["/resumed/%d" % i for i in range(250)]
-
-    def some_lag(since):
-        with Connection(address, timeout=60) as c:
-            c.send_raw(b"".join(pack([0, 10 + i, "watch", [path, i, {"since": since}]])
-                                for i, path in enumerate(paths)))
-            errors = {}
-            while len(errors) < len(paths):
-                message = c.receive()
-                if message[0] == 1:
-                    errors[message[1] - 10] = message[2] and message[2]["name"]
-            for i, error in errors.items():  # the ID of an ended watch is free
-                same(refusal(c, "watch", "/", i), "ok" if error else "bad_params")
-            return set(errors.values()) == {None, "lagged"}
-
-    with Connection(address, timeout=60) as writer:
-        zxids = [writer.call("create", path, bytes(1000000), parents=True)["zxid"]
-                 for path in paths]
-    wait_for(lambda: some_lag(zxids[-100]), "some watches lag")  # the replay takes many iterations
 
 
 @rule
@@ -344,31 +298,6 @@ def a_dump_ends_after_8_mib():
         s.sendall(b"dump")
         same(dump.read().count(b"\t/"), 2097)
     client.do(zk.CLOSE)
-
-
-@rule
-def closing_a_connection_does_not_visit_the_queries_of_others():
-    with open("/proc/%d/maps" % open_server.pid, encoding="utf-8") as maps:
-        if "san.so" in maps.read():
-            raise Skip("a sanitizer makes iterations slow")
-    with Connection(address, timeout=60) as c:
-        c.call("create", "/tidelock/recipes/slow",
-               "return { f = function() for i = 1, 1e5 do end end }", parents=True)
-        busy, idle = ([Connection(address) for _ in range(count)] for count in (30, 900))
-        for one in busy:
-            one.send_raw(pack([0, 9, "query", ["slow.f", None, {"consistency": "any"}]]) * 4000)
-        wait_for(lambda: c.call("status")["requests"] > 50000, "the queries wait")
-        count = c.call("status")["connections"]
-        open_server.process.send_signal(signal.SIGSTOP)
-        before = loop_cpu_s(open_server.pid)
-        for one in idle:
-            one.close()
-        open_server.process.send_signal(signal.SIGCONT)
-        wait_for(lambda: c.call("status")["connections"] <= count - len(idle), "they are closed")
-        seconds = loop_cpu_s(open_server.pid) - before
-        for one in busy:
-            one.close()
-    assert seconds < 0.4, "%.1f s of CPU time" % seconds
 
 
 run(cluster.log_tails)

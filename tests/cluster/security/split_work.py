@@ -47,7 +47,7 @@ def a_follower_serves_its_clients_while_it_applies_expensive_batches():
 
 
 @rule
-def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
+def the_watches_of_a_large_role_survive_a_change_that_still_allows_them():
     cluster = Secured(1)
     root = cluster.root()
     rules = "".join("allow read /%03d%s\n" % (i, "/a" * 20) for i in range(990)).encode()
@@ -57,7 +57,7 @@ def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
     for name in names + ["other"]:
         cluster.keys[name] = root.call("user.add", name)["key"]
         root.call("set", USERS + name, b"allow read /w" if name == "other" else b"like role")
-    *heirs, other = clients = [cluster.connect(name) for name in names + ["other"]]
+    *heirs, _ = clients = [cluster.connect(name) for name in names + ["other"]]
     for c in clients:
         c.call("watch", "/w", 1)
     root.call("user.allow", "anybody", "read /w")
@@ -71,9 +71,7 @@ def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
         only, = [note for note in c.notes if note[0] != "progress"]
         return only
 
-    same([note(c)[0] for c in (heirs[0], heirs[-1], other)], ["events", "lagged", "events"])
-    same(refusal(heirs[-1], "watch", "/w", 1, since=note(heirs[-1])[1][0]), "lagged")
-    same(refusal(heirs[-1], "watch", "/w", 1), "ok")
+    same({note(c)[0] for c in clients}, {"events"})
     same((bystander.get("/w"), len(bystander.events)), (b"x", 1))
     for c in heirs:
         same(refusal(c, "get", "/denied"), "not_permitted")

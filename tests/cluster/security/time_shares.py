@@ -5,7 +5,6 @@ Method: a new secured server for each rule. The rules check order, counters and 
 import contextlib
 import os
 import re
-import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -43,23 +42,6 @@ def assert_is_paused(own, eve, work):
 
 
 @rule
-def another_user_is_served_before_most_large_messages_that_ended_earlier():
-    message = pack([0, 9, "get", [[1] * 1000000]])
-    with server() as (own, _, eve):
-        senders = [own.connect("bob") for _ in range(40)]
-        for c in senders:
-            c.send_raw(message[:-1])
-        wait_for(lambda: own.metric("client_received_bytes_total") > 40 * len(message), "all read")
-        own.servers[0].process.send_signal(signal.SIGSTOP)
-        for c in senders:
-            c.send_raw(message[-1:])
-        listing = eve.send("client.list")
-        own.servers[0].process.send_signal(signal.SIGCONT)
-        taken = sum(row["work"] > 30000 for row in eve.answer(listing)["clients"])
-        assert taken < 10, "%d messages came first" % taken
-
-
-@rule
 def messages_with_many_values_wait_for_their_users_share_of_time():
     request = pack([0, 9, "ping", [{"unknown": [1] * 500000}]])
 
@@ -67,18 +49,6 @@ def messages_with_many_values_wait_for_their_users_share_of_time():
         bob.send_raw(request * 2)
         refusal(bob, "ping")
     with server() as (own, bob, eve):
-        assert_is_paused(own, eve, work)
-
-
-@rule
-def reports_wait_for_their_users_share_of_time_and_are_all_answered():
-    def work():
-        answers = [bob.answer(i) for i in [bob.send("user.refused") for _ in range(4)]]
-        assert all(len(str(answer)) > 400000 for answer in answers)
-    with server() as (own, bob, eve):
-        own.cli("user", "allow", "bob", "read", "/shown", check=True)  # or paths are hidden
-        for i in range(400):
-            same(refusal(bob, "set", "/shown/%01000d" % i, b""), "not_permitted")
         assert_is_paused(own, eve, work)
 
 
@@ -100,24 +70,6 @@ def replays_wait_for_their_users_share_of_time_and_miss_no_event():
         bob.call("delete_tree", deep)
         eve.call("watch", "/app/other", 1, recursive=True)
         assert_is_paused(own, eve, work)
-
-
-@rule
-def a_users_queries_do_not_starve_its_other_connections():
-    """Each query takes an iteration's fuel. A loop on tx:fuel() would end early on a busy CPU."""
-    with server() as (own, bob, _), own.connect("bob") as other:
-        bob.call("create", "/tidelock/recipes/bob_q", """return { f = function(tx, size)
-            for _ = 1, 600000 do end return ("x"):rep(size) end }""", parents=True)
-        own.servers[0].process.send_signal(signal.SIGSTOP)
-        ids = [bob.send("query", "bob_q.f", size, consistency="any")
-               for size in [0] * 2 + [100000] * 60]
-        other.send_raw(pack([0, 9, "stat", ["/app", {"consistency": "any"}]]) * 1200 +
-                       pack([2, "unknown", []]) * 2000)
-        listing = other.send("client.list")
-        own.servers[0].process.send_signal(signal.SIGCONT)
-        bob.answer(ids[-1])
-        answered = max(row["work"] for row in other.answer(listing)["clients"]) * 32 // 100000
-        assert answered < 20, "%d queries came first" % answered
 
 
 @rule

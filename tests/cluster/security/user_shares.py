@@ -264,7 +264,7 @@ def costly_reads_are_paused_only_while_another_user_is_active() -> None:
 
     def is_paused(*request: Any) -> bool:
         before = pauses()
-        for number in [reader.send(*request) for _ in range(2)]:
+        for number in [reader.send(*request) for _ in range(8)]:
             reader.answer(number)
         return pauses() > before
 
@@ -274,8 +274,8 @@ def costly_reads_are_paused_only_while_another_user_is_active() -> None:
     leader = cluster.leader()
     follower = (leader + 1) % 3
     with cluster.connect("a", follower) as reader, cluster.connect("b", leader) as writer:
-        for request in ("query", "test.sum", 400000), ("get", "/work/large"):
-            wait_for(lambda r=request: is_paused_after_a_write(*r), "the reader is paused")
+        wait_for(lambda: is_paused_after_a_write("query", "test.sum", 400000),
+                 "the reader is paused")
         wait_for(lambda: not is_paused("query", "test.sum", 400000), "the reader is alone")
 
 

@@ -181,7 +181,7 @@ static uint64_t cpu_ns(void)
     return (uint64_t) counters_cpu_ns();
 }
 
-/* The service's time budgets run on this clock. */
+/* The scheduler runs on this clock. */
 uint64_t uv_hrtime(void)
 {
     return cpu_ns() + 1000 * (uint64_t) counts[COUNTER_DISK_US];
@@ -270,36 +270,15 @@ void __wrap_job_free(struct jobs *t, struct job *j)
 
 /* --- output --- */
 
-static bool another_user_awaits_small_output(const struct conn *c)
-{
-    LIST_EACH(at, &c->service->conns)
-    {
-        const struct conn *other = CONTAINER_OF(at, struct conn, member);
-
-        if (other->load.user != c->load.user && !other->closing &&
-            out_is_dirty(&other->out) && out_unflushed(&other->out) <= OUT_SMALL_BYTES)
-            return true;
-    }
-    return false;
-}
-
-void __real_conn_flushed(struct conn *c);
+int __real_out_flush_piece(struct out *o);
 
 /* The simulated sockets cost nothing, so each flush is charged like a real write with TLS. */
-void __wrap_conn_flushed(struct conn *c)
+int __wrap_out_flush_piece(struct out *o)
 {
-    enum { WRITE_WORK = 20000, STREAK_MAX = 300 };
-    static const struct user_load *user;
-    static uint64_t turn, streak;
+    enum { WRITE_WORK = 20000 };
 
     counts[COUNTER_WORK] += WRITE_WORK;
-    if (user != c->load.user || turn != c->service->shares.turn) streak = 0;
-    user = c->load.user;
-    turn = c->service->shares.turn;
-    if (++streak == STREAK_MAX && another_user_awaits_small_output(c))
-        oracles_report("overtaken response",
-                       "it waited for 300 connections of one other user");
-    __real_conn_flushed(c);
+    return __real_out_flush_piece(o);
 }
 
 /* --- retained memory --- */

@@ -68,13 +68,20 @@ void conn_end(struct conn *c)
     buf_put_text(&trace, "end;");
 }
 
-/* conn_wake() is inline and cannot be replaced, so this moves the queued wakes to the trace. */
+void scheduler_wake(struct scheduler *s, struct work_source *source)
+{
+    source->is_deferred = true;
+}
+
+/* Moves the wakes of the connections to the trace. */
 static inline void trace_wakes(void)
 {
-    LIST_EACH_SAFE(at, after, &service.wakes)
+    LIST_EACH(at, &service.conns)
     {
-        list_remove(at);
-        buf_put_text(&trace, "wake;");
+        struct conn *woken = CONTAINER_OF(at, struct conn, member);
+
+        if (woken->work.is_deferred) buf_put_text(&trace, "wake;");
+        woken->work.is_deferred = false;
     }
 }
 
@@ -107,7 +114,6 @@ static inline void service_begin(void)
     config = (struct config){ .id = 1 };
     service = (struct service){ .config = &config };
     list_init(&service.conns);
-    list_init(&service.wakes);
     kv_overlay_init(&tree, NULL, 7);
     IS(machine_init(&machine, &tree), 0);
     machine.level.number = LEVEL_NEWEST;
@@ -124,7 +130,6 @@ static inline struct conn *service_connect(size_t own_bytes, void *all)
     c->stream.type = UV_TCP;
     c->tcp.io_watcher.fd = -1;
     list_init(&c->member);
-    list_init(&c->wake);
     list_push(&service.conns, &c->member);
     return c;
 }

@@ -109,11 +109,11 @@ int driver_read(struct driver *d, uint64_t tag, uint64_t session)
     buf_put_text(&trace, "renew;");
     return script.read_code;
 }
-bool conn_is_tired(struct conn *conn, bool last)
+bool conn_slice_is_over(const struct conn *conn)
 {
     return script.budget_bytes == 0;
 }
-void conn_spend(struct conn *conn, size_t bytes)
+void conn_note_work(const struct conn *conn, size_t bytes)
 {
     script.budget_bytes -= bytes;
 }

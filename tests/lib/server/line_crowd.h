@@ -31,6 +31,13 @@ static inline struct conn *begin_with_one(void)
     return LIST_FIRST(&scene_node(world, 1)->front->service.conns, struct conn, member);
 }
 
+/* Gives the connection this input, and one slice to take it. */
+static inline void take_now(struct conn *c, const char *text)
+{
+    tls_accept_take(&c->tls_accept, bytes_str(text));
+    conn_resume(c);
+}
+
 static inline void queue_line(struct conn *c, int bytes)
 {
     buf_printf(conn_out(c), "%*s\n", bytes - 1, "");

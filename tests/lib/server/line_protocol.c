@@ -54,12 +54,11 @@ static void keep(struct conn *c, struct buf *in)
     buf_put_bytes_raw(in, BYTES_LIT("nonsense\n"));
 }
 
-/* Takes all of its connection's turns until more input follows it. */
+/* Waits until more input follows it. */
 static bool must_wait(struct conn *c, struct bytes message)
 {
     if (!bytes_equal(message, BYTES_LIT("hold\n")) || c->in.len > message.len) return false;
-    conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
-    conn_wake(c);
+    conn_retry(c);
     return true;
 }
 

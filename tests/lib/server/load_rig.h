@@ -17,14 +17,19 @@ static inline void connect_as(struct conn *c, const char *user)
 {
     *c = (struct conn){ .service = &service, .admission.admitted = true };
     c->out.stream = &c->stream;
-    list_init(&c->wake);
     load_assign(c, user_load_of(&service, bytes_str(user)));
+}
+
+static inline void disconnect(struct conn *c)
+{
+    c->closing = true;
+    load_assign(c, NULL);
 }
 
 static inline void begin(void)
 {
     service = (struct service){ .config = &config };
-    list_init(&service.wakes);
+    service.scheduler = scheduler_new(&(struct scheduler_config){ 0 });
     user_loads_init(&service);
     for (int i = 0; i < CONNECTIONS; i++) connect_as(&greedy[i], "greedy");
     connect_as(&modest, "modest");
@@ -32,19 +37,10 @@ static inline void begin(void)
 
 static inline void end(void)
 {
-    for (int i = 0; i < CONNECTIONS; i++) load_assign(&greedy[i], NULL);
-    load_assign(&modest, NULL);
+    for (int i = 0; i < CONNECTIONS; i++) disconnect(&greedy[i]);
+    disconnect(&modest);
     user_loads_fini(&service);
-}
-
-static inline void give_each_connection_a_user(void)
-{
-    char name[16];
-
-    for (int i = 0; i < CONNECTIONS; i++) {
-        snprintf(name, sizeof name, "user%d", i);
-        load_assign(&greedy[i], user_load_of(&service, bytes_str(name)));
-    }
+    scheduler_free(service.scheduler);
 }
 
 #endif

@@ -73,6 +73,9 @@ void front_start(struct server *n)
     d->config.zookeeper_timeout_max_ms = CONFIG_ZOOKEEPER_TIMEOUT_MAX_MS;
     d->config.zookeeper_watches_max = CONFIG_ZOOKEEPER_WATCHES_MAX;
     snprintf(d->config.cluster, sizeof d->config.cluster, "sim");
+    /* In half of the seeds with clients, the server is so slow that its slices and stages end. */
+    d->defers_events = n->world->options.guests > 1 && n->world->options.seed % 2 == 0;
+    sockets_clock_step_us = d->defers_events ? 1 + n->world->options.seed * 37 % STAGE_US : 1;
     service_init(&d->service, &d->port.loop, &d->config);
     d->service.feed.page_nodes = 1; /* so that trees change while they are told */
     service_start(&d->service, d);
@@ -156,19 +159,21 @@ static void turn_with_clients(struct server *n)
 {
     const struct driver_clients *c = &n->front->hooks;
 
-    const struct quarantine *q = replica_quarantine(n->replica);
-    const uint32_t began_cpu_ms = quarantine_cpu_ms(q);
+    struct service *s = &n->front->service;
 
-    for (int i = 0; i < ROUNDS_MAX && (i == 0 || quarantine_cpu_ms(q) == began_cpu_ms); i++) {
+    for (int i = 0; i < ROUNDS_MAX; i++) {
         c->turn(c->ctx);
         turn_replica(n);
-        if (n->dying || !c->again(c->ctx) || replica_again(n->replica)) break;
+        if (n->dying || !c->again(c->ctx) || replica_again(n->replica) ||
+            scheduler_stage_is_over(s->scheduler, STAGE_CLIENTS))
+            break;
     }
     if (n->dying) return;
     c->flush(c->ctx);
-    queries_turn(replica_queries(n->replica));
     follow_snapshots(n->front);
-    if (c->again(c->ctx)) node_soon(n);
+    if (n->front->defers_events && chance(n->world, 500)) s->event_time.spent_us = STAGE_US;
+    if (c->again(c->ctx) || scheduler_state(s->scheduler, STAGE_CLIENTS) != STAGE_IDLE)
+        node_soon(n);
 }
 
 bool front_listens(const struct server *n)

@@ -37,7 +37,10 @@ struct driver {
     struct service service;
     struct driver_clients hooks;
     bool installing;
+    bool defers_events; /* in some iterations, so that watchers fall behind */
 };
+
+extern uint64_t sockets_clock_step_us; /* of uv_hrtime() */
 
 struct port *port_of_loop(const uv_loop_t *loop);
 /* Everything that is closing is closed. */

@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/server/net/socket_read.h"
 #include "tests/sim/faults/pauses.h"
 #include "tests/sim/server/port.h"
 #include "tests/sim/world/world.h"
@@ -168,21 +169,11 @@ static void read_some(struct wire *c)
 {
     uv_buf_t room_for = { 0 };
 
-    while (c->stream != NULL && c->reading && c->up.len > 0) {
-        c->stream->alloc_cb((uv_handle_t *)c->stream, PIECE_MAX, &room_for);
-        if (room_for.len == 0) { /* the socket stays readable */
-            fly(c, true, (struct bytes){ 0 }, read_later);
-            return;
-        }
-        size_t len = c->up.len < room_for.len ? c->up.len : room_for.len;
-        memcpy(room_for.base, c->up.ptr, len);
-        buf_drop(&c->up, len);
-        c->stream->read_cb(c->stream, (ssize_t)len, &room_for);
-    }
-    if (c->stream != NULL && c->reading && c->up_ended) {
-        write_ends(c, UV_ECONNRESET);
-        c->stream->read_cb(c->stream, UV_EOF, &room_for);
-    }
+    if (c->stream == NULL || !c->reading || (c->up.len == 0 && !c->up_ended)) return;
+    c->stream->alloc_cb((uv_handle_t *) c->stream, PIECE_MAX, &room_for);
+    CHECK(room_for.len == 0); /* the service reads with socket_read() */
+    c->stream->read_cb(c->stream, UV_ENOBUFS, &room_for);
+    node_soon(c->server);
 }
 
 /* What waited for a server that stood still comes in any order then: not on one connection. */
@@ -397,6 +388,23 @@ int uv_read_start(uv_stream_t *stream, uv_alloc_cb alloc, uv_read_cb read)
     return 0;
 }
 
+/* What is left is reported again, as by a poll. */
+ssize_t socket_read(uv_stream_t *stream, void *out, size_t size)
+{
+    struct wire *c = wire_of(stream);
+    const size_t len = c->up.len < size ? c->up.len : size;
+
+    if (len == 0 && c->up_ended) {
+        write_ends(c, UV_ECONNRESET);
+        return UV_EOF;
+    }
+    if (len == 0) return 0;
+    memcpy(out, c->up.ptr, len);
+    buf_drop(&c->up, len);
+    if (c->up.len > 0 || c->up_ended) fly(c, true, (struct bytes){ 0 }, read_later);
+    return (ssize_t) len;
+}
+
 int uv_read_stop(uv_stream_t *stream)
 {
     wire_of(stream)->reading = false;
@@ -578,6 +586,7 @@ static void timer_due(struct world *w, void *ctx)
         return;
     }
     e->server->front->port.on_timer(e->server->front->port.timer);
+    node_soon(e->server);
     world_at(w, 1000 * e->server->front->port.timer->repeat, timer_due, e);
 }
 
@@ -592,36 +601,20 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb due, uint64_t after_ms, uint64
     return 0;
 }
 
-/* --- work that continues in the next iteration --- */
+/* --- the scheduler's clock --- */
 
-/* Work takes no simulated time, so the service's time budgets are never exhausted. */
+uint64_t sockets_clock_step_us = 1;
+
+/* Work takes no simulated time, so each reading advances this clock instead. */
 uint64_t uv_hrtime(void)
 {
-    return 0;
+    static uint64_t now_us = 1000000000;
+
+    now_us += sockets_clock_step_us;
+    return 1000 * now_us;
 }
 
 int uv_is_closing(const uv_handle_t *handle)
 {
     return !port_of_loop(handle->loop)->server->up;
-}
-
-int uv_idle_init(uv_loop_t *loop, uv_idle_t *idle)
-{
-    idle->loop = loop;
-    idle->type = UV_IDLE;
-    return 0;
-}
-
-/* Only queued session opens get here. They need another iteration, but not the callback. */
-int uv_idle_start(uv_idle_t *idle, uv_idle_cb callback)
-{
-    (void) callback;
-    node_soon(port_of_loop(idle->loop)->server);
-    return 0;
-}
-
-int uv_idle_stop(uv_idle_t *idle)
-{
-    (void) idle;
-    return 0;
 }

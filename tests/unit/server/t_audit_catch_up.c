@@ -97,7 +97,7 @@ static void end(void)
 static int slots_read_in_an_iteration(void)
 {
     slots_read = 0;
-    shares_next_turn(&service.shares);
+    service.iteration++;
     for (int i = 0; i < ROUNDS; i++) audit_log_turn(&service);
     return slots_read;
 }

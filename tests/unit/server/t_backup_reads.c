@@ -18,7 +18,7 @@ static struct msgpack_all all;
 static struct conn *reader, *other;
 static struct buf responses, calls;
 static struct fake {
-    uint64_t now_ms, flushed, spent;
+    uint64_t now_ms, flushed;
     bool peer_has_copy, borrowed, not_ready, is_empty, differs;
 } fake;
 
@@ -31,10 +31,6 @@ uint64_t uv_now(const uv_loop_t *loop)
 struct buf *conn_out(struct conn *c)
 {
     return &responses;
-}
-void conn_spend(struct conn *c, size_t bytes)
-{
-    fake.spent += bytes;
 }
 bool driver_differs(const struct driver *d)
 {
@@ -187,7 +183,6 @@ static void a_backup_waits_for_the_flush_the_disk_and_its_reader(void)
     STR(turn(), "a more");
     STR(turn(), "");
     STR(ask(reader, 1, "bc"), "bc more");
-    IS(fake.spent, 3);
     STR(ask(reader, 1, "z"), " end");
     OK(!fake.borrowed);
     STR(ask(reader, 1, ""), "stale");

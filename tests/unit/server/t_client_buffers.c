@@ -1,5 +1,5 @@
 /* t_client_buffers.c -- the limits on buffers and request slots, whatever the client protocol. */
-#include "core/server/clients/conn_io.h"
+#include "core/server/clients/conn_flush.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/input_limit.h"
 #include "core/server/clients/job_builders.h"
@@ -24,6 +24,7 @@ static void a_paused_snapshot_continues_when_another_connection_makes_room(void)
     s->user_shares.max[SHARE_OUTPUT_BYTES] = OUTPUT_BYTES_MAX;
     load_assign(reader, user);
     load_assign(stalled, user);
+    sockets_clock_step_us = STAGE_US;
     say(&one, "tree /\n");
     while (!reader->sends_pages) world_step(world);
     other.asleep = true;
@@ -172,47 +173,13 @@ static void the_unread_output_of_an_ending_connection_counts_until_it_closes(voi
     end();
 }
 
-static uint64_t stopped_clock_us(void)
-{
-    return 0;
-}
-
-static void freeing_a_connection_counts_against_the_read_budget_in_advance(void)
-{
-    struct conn *c = begin_with_one();
-    struct time_budget *b = &c->service->reads.time;
-    const struct time_budget before = *b;
-
-    *b = (struct time_budget){ .now_us = stopped_clock_us, .limit_us = 10 };
-    for (int i = 0; i < 3 * TIME_BUDGET_BATCH; i++) OK(time_budget_take(b));
-    conn_close(c);
-    OK(!time_budget_take(b));
-    time_budget_reset(b);
-    for (int i = 0; i < 3 * TIME_BUDGET_BATCH; i++) OK(time_budget_take(b));
-    *b = before;
-    end();
-}
-
-static void closing_a_doomed_connection_counts_against_the_turn(void)
-{
-    struct conn *c = begin_with_one();
-    struct shares *all = &c->service->shares;
-
-    shares_next_turn(all);
-    conn_doom(c);
-    conn_resume(c);
-    OK(c->closing && share_spent(all, &c->share) >= CONN_FREE_US);
-    end();
-}
-
 /* The protocol would apply the state of the rejected message to these bytes. */
-static void an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn(void)
+static void an_ending_connection_keeps_no_input(void)
 {
     struct conn *c = begin_with_one();
 
     conn_part(c);
-    conn_spend(c, 100 << 20);
-    tls_accept_take(&c->tls_accept, BYTES_LIT("the rest of a message"));
+    take_now(c, "the rest of a message");
     IS(c->in.len, 0);
     end();
 }
@@ -222,9 +189,10 @@ static void the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once(
 {
     struct conn *c = begin_with_one();
 
+    wire_set_window(one.wire, 10);
     queue_line(c, 1000);
     c->service->out_bytes += SERVICE_OUT_MAX;
-    conn_flushed(c);
+    conn_flush(c);
     c->service->out_bytes -= SERVICE_OUT_MAX;
     OK(c->closing);
     end();
@@ -253,7 +221,7 @@ static void the_read_of_a_closed_connection_counts_until_it_is_confirmed(void)
     struct conn *c = LIST_FIRST(&s->conns, struct conn, member);
 
     load_assign(c, u);
-    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /a\n"));
+    take_now(c, "sure /a\n");
     conn_close(c);
     IS(s->loads.orphans.count, 1);
     scene_run(world, 200);
@@ -313,7 +281,7 @@ static void a_rejected_request_frees_its_slot_before_earlier_ones_are_answered(v
     closing = LINE_PROTOCOL;
     closing.refuse = refuse_by_closing;
     c->wire = &closing;
-    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /\n"));
+    take_now(c, "sure /\n");
     dispatch_request(dispatch_job(c), ERR_BUSY, NULL);
     IS(c->service->jobs.count, 1);
     OK(!c->ending);
@@ -334,9 +302,7 @@ int main(void)
     TEST(the_large_messages_of_such_a_user_go_before_its_older_small_ones);
     TEST(responses_count_against_their_user_before_they_are_flushed);
     TEST(the_unread_output_of_an_ending_connection_counts_until_it_closes);
-    TEST(freeing_a_connection_counts_against_the_read_budget_in_advance);
-    TEST(closing_a_doomed_connection_counts_against_the_turn);
-    TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
+    TEST(an_ending_connection_keeps_no_input);
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     TEST(an_ending_connection_leaves_large_output_to_the_regular_flush);
     TEST(the_read_of_a_closed_connection_counts_until_it_is_confirmed);

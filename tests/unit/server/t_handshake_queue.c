@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "core/server/net/keyring.h"
-#include "core/server/net/time_budget.h"
+#include "core/scheduler/tuning.h"
 #include "core/server/net/tls_handshake_thread.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/server/tls_rig.h"
@@ -173,50 +173,27 @@ static void large_handshakes_of_all_addresses_share_one_turn(void)
     end();
 }
 
-static void on_done_slowly(struct handshake *s)
+static void note_done(struct handshake *s)
 {
-    usleep(1000);
     buf_put_u8(&order, 0);
 }
 
-static void finished_steps_that_take_long_are_spread_over_iterations(void)
+static void many_finished_steps_are_spread_over_iterations(void)
 {
-    enum { FIRST_TURN = 2 * TIME_BUDGET_BATCH, COUNT = FIRST_TURN + 5 };
+    enum { FIRST_TURN = ARRIVALS_PER_ITERATION, COUNT = FIRST_TURN + 5 };
 
     for (int turns = 0; turns <= 1; turns++) {
         begin(0);
         fake.more_turns = turns;
         for (int i = 0; i < COUNT; i++) {
             take(i, 0, false);
-            steps[i].done = on_done_slowly;
+            steps[i].done = note_done;
         }
         (void) fake.run(threads);
         IS(order.len, turns == 0 ? FIRST_TURN : COUNT);
         end();
         IS(fake.dropped, turns == 0 ? COUNT - FIRST_TURN : 0);
     }
-}
-
-static void on_slow_request(struct handshake *s)
-{
-    usleep(20000);
-    buf_put_u8(&order, 0);
-}
-
-static void the_budget_is_checked_after_each_step_that_brings_a_request(void)
-{
-    enum { COUNT = 5 };
-
-    begin(0);
-    for (int i = 0; i < COUNT; i++) {
-        take(i, 0, false);
-        steps[i].done = on_slow_request;
-        steps[i].said.len = 4;
-    }
-    (void) fake.run(threads);
-    IS(order.len, 2);
-    end();
-    for (int i = 0; i < COUNT; i++) steps[i].said.len = 0;
 }
 
 static void a_thread_starts_for_each_full_queue_up_to_the_allowed_number(void)
@@ -286,8 +263,7 @@ int main(void)
     TEST(a_step_can_be_cancelled_until_a_thread_begins_it);
     TEST(addresses_take_turns_and_continued_handshakes_come_first);
     TEST(large_handshakes_of_all_addresses_share_one_turn);
-    TEST(finished_steps_that_take_long_are_spread_over_iterations);
-    TEST(the_budget_is_checked_after_each_step_that_brings_a_request);
+    TEST(many_finished_steps_are_spread_over_iterations);
     TEST(a_thread_starts_for_each_full_queue_up_to_the_allowed_number);
     TEST(a_thread_that_the_system_refuses_is_not_requested_again);
     TEST(clients_get_all_cores_but_one_and_other_servers_one_thread);

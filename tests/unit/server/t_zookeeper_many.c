@@ -370,6 +370,7 @@ static bool slow_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
 {
     slow_database.reads++;
     slow_database.took_us += 10000;
+    sockets_clock_step_us = 10000;
     return fast_view.seek(v, prefix, from, direction, key);
 }
 
@@ -386,7 +387,7 @@ static void a_short_list_that_is_slow_to_read_is_gathered_in_steps(void)
     (void) zk_receive(&one, 2);
     struct service *s = &scene_node(world, 1)->front->service;
     struct kv_view *view = driver_view(s->driver);
-    const uint64_t turn = s->shares.turn;
+    const uint64_t turn = s->iteration;
 
     fast_view = *view;
     view->far = &slow_database;
@@ -396,7 +397,7 @@ static void a_short_list_that_is_slow_to_read_is_gathered_in_steps(void)
     struct reader r = reader_of(buf_bytes(&one.body));
 
     IS(jute_strings(&r).count, NAMES);
-    OK(s->shares.turn - turn >= NAMES);
+    OK(s->iteration - turn >= NAMES);
     OK(zk_listing_is_whole(LIST_FIRST(&s->conns, struct conn, member), BYTES_LIT("/many")));
     *view = fast_view;
     end();
@@ -410,7 +411,7 @@ static void a_count_that_is_slow_to_read_takes_a_turn_for_each_node(void)
     add_children("/p", NAMES, JUTE_SEQUENTIAL);
     struct service *s = &scene_node(world, 1)->front->service;
     struct kv_view *view = driver_view(s->driver);
-    const uint64_t turn = s->shares.turn;
+    const uint64_t turn = s->iteration;
 
     fast_view = *view;
     view->far = &slow_database;
@@ -420,7 +421,7 @@ static void a_count_that_is_slow_to_read_takes_a_turn_for_each_node(void)
     struct reader r = reader_of(buf_bytes(&one.body));
 
     IS(jute_int(&r), NAMES);
-    OK(s->shares.turn - turn >= NAMES);
+    OK(s->iteration - turn >= NAMES);
     *view = fast_view;
     end();
 }

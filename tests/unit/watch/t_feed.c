@@ -6,16 +6,6 @@
 #include "core/base/rng.h"
 #include "tests/unit/watch/feed_fixture.h"
 
-/* A transaction of a slot that is not over. */
-static void feed_txn_of(const char *path)
-{
-    struct buf ops = { 0 };
-
-    op_encode(&ops, &(struct op){ .kind = OP_SET, .path = bytes_str(path) });
-    feed_txn(&feed, &(struct txn){ .flags = TXN_FINAL, .ops = buf_bytes(&ops) }, ++zxid);
-    buf_fini(&ops);
-}
-
 /* --- rules --- */
 
 static void an_armed_watch_hears_of_what_comes(void)
@@ -76,7 +66,7 @@ static void void_batches_are_passed_over(void)
 static void what_comes_while_one_catches_up_is_told_in_its_turn(void)
 {
     begin();
-    for (int i = 0; i < 3 * FEED_SLOTS_A_TURN; i++) set("/b");
+    for (int i = 0; i < 10; i++) set("/b");
     set("/a");
     IS(arm_since(1, 9, "/a", 1), FEED_LATER);
     turn();
@@ -86,7 +76,7 @@ static void what_comes_while_one_catches_up_is_told_in_its_turn(void)
     char want[100];
 
     snprintf(want, sizeof want, "1@%d: 9 changed /a; 1@%d: 9 changed /a; tag 9 0; ",
-             3 * FEED_SLOTS_A_TURN + 1, 3 * FEED_SLOTS_A_TURN + 2);
+             10 + 1, 10 + 2);
     STR(told(), want);
     end();
 }
@@ -98,11 +88,9 @@ static void an_owner_that_does_not_read_is_waited_for(void)
     set("/a");
     slow = true;
     IS(arm_since(1, 9, "/a", 1), FEED_LATER);
-    OK(!feed_again(&feed));
     turn();
     STR(told(), "");
     slow = false;
-    feed_wake(&feed, 1);
     run();
     STR(told(), "1@2: 9 changed /a; tag 9 0; ");
     end();
@@ -114,7 +102,7 @@ static void a_review_ends_running_and_queued_snapshots(void)
                               .snapshot = true };
 
     begin();
-    for (; wish.spec.id < 4 * FEED_PAGES_A_TURN + 16; wish.spec.id++) CHECK(feed_arm(&feed, &wish, zxid) == 0);
+    for (; wish.spec.id < 4 * FEED_SNAPSHOTS_AT_ONCE; wish.spec.id++) CHECK(feed_arm(&feed, &wish, zxid) == 0);
     turn();
     feed_review(&feed, 1, 0, is_not_on_a, NULL);
     IS(feed.loaders.count, 0);
@@ -159,24 +147,65 @@ static void a_watch_that_cannot_be_told_more_is_gone_alone_and_its_owner_hears(v
     end();
 }
 
-/* The watch of /b stays, and hears of the very transaction. */
-static void a_watch_with_too_much_unread_lags_alone_until_its_owner_has_read(void)
+static void an_owner_without_room_gets_every_event_later_and_in_order(void)
 {
     const char *both[] = { "/a", "/b" };
-    const int most = WATCH_UNREAD_MAX / WATCH_UNREAD_UNIT;
-    char want[100];
 
     begin();
     IS(arm(1, 1, "/a"), 0);
     IS(arm(1, 2, "/b"), 0);
-    for (int i = 0; i < most; i++) feed_txn_of("/a");
-    feed_read(&feed, 1);
-    for (int i = 0; i < most; i++) feed_txn_of("/a");
-    told();
+    slow = true;
     apply(both, 2);
-    snprintf(want, sizeof want, "1 lagged %d: 1; 1@%d: 2 changed /b; ", 2 * most,
-             2 * most + 2);
-    STR(told(), want);
+    slow = false;
+    set("/a");
+    STR(told(), "");
+    IS(feed_position(&feed, 1), 0);
+    run();
+    set("/b");
+    STR(told(), "1@1: 1 changed /a; 1@2: 2 changed /b; 1@3: 1 changed /a; 1@4: 2 changed /b; ");
+    end();
+}
+
+static void owners_that_are_behind_read_only_their_slots_and_each_once(void)
+{
+    begin();
+    for (uint64_t owner = 1; owner <= OWNERS; owner++) IS(arm(owner, 1, "/a"), 0);
+    hurried = true;
+    for (int i = 0; i < 300; i++) set(i % 100 == 0 ? "/a" : "/b");
+    hurried = false;
+    run();
+    IS(slots_read, 3);
+    end();
+}
+
+static void only_the_watches_whose_events_the_log_has_lost_lag(void)
+{
+    begin();
+    set("/c");
+    IS(arm(1, 1, "/a"), 0);
+    IS(arm(1, 2, "/b"), 0);
+    slow = true;
+    set("/a");
+    set("/a");
+    slow = false;
+    log_first = 3;
+    run();
+    set("/a");
+    set("/b");
+    STR(told(), "1 lagged 1: 1; 1@5: 2 changed /b; ");
+    end();
+}
+
+static void a_review_claims_no_event_that_the_owner_has_yet_to_get(void)
+{
+    begin();
+    set("/c");
+    IS(arm(1, 1, "/a"), 0);
+    slow = true;
+    set("/a");
+    set("/c");
+    feed_review(&feed, 1, zxid, is_not_on_a, NULL);
+    STR(told(), "1 lagged 1: 1; ");
     end();
 }
 
@@ -252,12 +281,6 @@ static void storm_lagged(void *ctx, uint64_t owner, uint64_t z, const uint64_t *
     c->there = c->armed = false;
 }
 
-static bool storm_waits(void *ctx, uint64_t owner)
-{
-    (void) ctx, (void) owner;
-    return rng_below(&rng, 4) == 0;
-}
-
 static void storm_ended(void *ctx, uint64_t tag, int code)
 {
     struct client *c = &clients[tag];
@@ -301,7 +324,8 @@ static void storm_step(void)
         feed_forget(&feed, owner);
         clients[owner].there = clients[owner].armed = false;
     }
-    feed_wake(&feed, owner);
+    slow = rng_below(&rng, 4) == 0;
+    hurried = rng_below(&rng, 4) == 0;
     if (rng_below(&rng, 3) == 0) turn();
 }
 
@@ -311,18 +335,20 @@ static void every_client_hears_of_every_change_once_in_a_storm(void)
 
     rng_init(&rng, tap_seed(20260711));
     begin();
-    feed.io = (struct feed_io){ .events = storm_events,
-                                .lagged = storm_lagged,
-                                .waits = storm_waits,
-                                .batch = on_batch,
-                                .ended = storm_ended,
-                                .node = on_node,
-                                .page = on_page };
+    feed.io.events = storm_events;
+    feed.io.lagged = storm_lagged;
+    feed.io.ended = storm_ended;
     for (uint64_t i = 1; i <= OWNERS; i++) {
         clients[i] = (struct client){ .path = (unsigned) rng_below(&rng, PATHS) };
     }
     while (slot < SLOTS - 1) storm_step();
-    for (uint64_t i = 1; i <= OWNERS; i++) heard += clients[i].heard;
+    slow = false;
+    run();
+    watch_table_check(&feed.watches);
+    for (const struct client *c = clients + 1; c <= clients + OWNERS; c++) {
+        heard += c->heard;
+        for (uint64_t i = c->complete + 1; c->armed && i <= zxid; i++) OK(done[i] != c->path + 1);
+    }
     printf("# %" PRIu64 " events told\n", heard);
     OK(heard > SLOTS / 4);
     end();
@@ -338,7 +364,10 @@ int main(void)
     TEST(a_review_ends_running_and_queued_snapshots);
     TEST(what_is_no_longer_kept_or_still_to_come_is_lagged);
     TEST(a_watch_that_cannot_be_told_more_is_gone_alone_and_its_owner_hears);
-    TEST(a_watch_with_too_much_unread_lags_alone_until_its_owner_has_read);
+    TEST(an_owner_without_room_gets_every_event_later_and_in_order);
+    TEST(owners_that_are_behind_read_only_their_slots_and_each_once);
+    TEST(only_the_watches_whose_events_the_log_has_lost_lag);
+    TEST(a_review_claims_no_event_that_the_owner_has_yet_to_get);
     TEST(a_review_fails_a_watch_that_catches_up_and_reports_a_live_one);
     TEST(an_id_stands_once_and_a_bad_path_not_at_all);
     TEST(what_is_forgotten_is_told_nothing_and_ends_no_tag);

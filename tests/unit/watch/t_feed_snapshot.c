@@ -3,24 +3,21 @@
  * Method: a tree of some forty places in a store in memory; a reader keeps what it is told
  * of in a map, and at the last page, and after every transaction from then on, that map is
  * compared with the tree. Replay: SEED=<n> ./t_feed_snapshot */
-#include "core/access/user_shares.h"
 #include "core/base/rng.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
 #include "core/watch/feed.h"
 #include "tests/lib/tap.h"
+#include "tests/unit/watch/feed_driver.h"
 
 enum { PLACES = 40 };
 
-static struct feed feed;
-static struct kv_overlay tree;
 static uint8_t data[FEED_PAGE_BYTES / 3]; /* of every node: three are a page */
 static char places[PLACES][16];   /* below and with /t, in the order of a walk */
 static uint64_t there[PLACES];    /* mzxid, 0 = no node */
 static uint64_t known[PLACES];    /* as the reader was told */
-static uint64_t slot, zxid;
-static bool whole, slow, full;
+static bool whole, full;
 static int pages, changed, lags;
 static uint64_t lagged_at;
 static struct rng rng;
@@ -110,15 +107,13 @@ static void compare(void)
 static void apply(uint64_t count)
 {
     struct buf ops = { 0 };
-    struct txn t = { .flags = TXN_FINAL };
 
-    zxid++;
+    zxid++; /* for the nodes */
     for (uint64_t i = 0; i < count; i++) change(&ops, (int) rng_below(&rng, PLACES));
-    t.ops = buf_bytes(&ops);
-    feed_txn(&feed, &t, zxid);
-    feed_applied(&feed, ++slot);
+    zxid--;
+    apply_slot(&ops, 1);
     buf_fini(&ops);
-    if (whole) compare();
+    if (whole && !is_behind(1)) compare();
 }
 
 /* --- the reader --- */
@@ -148,12 +143,6 @@ static void on_lagged(void *ctx, uint64_t owner, uint64_t z, const uint64_t *ids
     lags++;
     lagged_at = z;
     whole = false;
-}
-
-static bool on_waits(void *ctx, uint64_t owner)
-{
-    (void) ctx, (void) owner;
-    return slow;
 }
 
 static void on_ended(void *ctx, uint64_t tag, int code)
@@ -187,18 +176,15 @@ static void begin(uint64_t seed)
 {
     const struct feed_io io = { .events = on_events,
                                 .lagged = on_lagged,
-                                .waits = on_waits,
                                 .ended = on_ended,
                                 .node = on_node,
                                 .page = on_page };
 
     rng_init(&rng, seed);
-    feed_init(&feed, &io, 7);
-    kv_overlay_init(&tree, NULL, 7);
+    driver_begin(io);
     places_name();
     memset(there, 0, sizeof there);
-    slot = zxid = 0;
-    whole = slow = full = false;
+    whole = full = false;
     pages = changed = lags = 0;
 }
 
@@ -216,23 +202,6 @@ static void arm(bool deep)
     IS(feed_arm(&feed, &wish, zxid), 0);
 }
 
-static void turn(void)
-{
-    feed_turn(&feed, &tree.view, zxid);
-}
-
-static void run(void)
-{
-    while (feed_again(&feed)) turn();
-}
-
-static void end(void)
-{
-    feed_forget(&feed, 1);
-    feed_fini(&feed);
-    kv_overlay_fini(&tree);
-}
-
 static void grow(void)
 {
     for (int i = 0; i < 200; i++) apply(3);
@@ -245,11 +214,11 @@ static struct kv_far database;
 
 static bool slow_get(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
 {
-    database.took_us += FEED_PAGES_US;
+    database.took_us += FEED_PAGE_US;
     return plain.get(v, key, hash, value);
 }
 
-static void a_slow_read_ends_the_pages_of_a_turn(void)
+static void a_slow_read_ends_a_page(void)
 {
     int nodes = 0;
 
@@ -320,22 +289,6 @@ static void a_watch_of_one_node_is_told_of_that_node(void)
     end();
 }
 
-static void no_page_is_told_to_an_owner_that_does_not_read(void)
-{
-    begin(4);
-    grow();
-    slow = true;
-    arm(true);
-    OK(!feed_again(&feed));
-    turn();
-    IS(pages, 0);
-    slow = false;
-    feed_wake(&feed, 1);
-    run();
-    OK(whole);
-    end();
-}
-
 static void a_watch_that_is_gone_gets_no_page(void)
 {
     begin(5);
@@ -379,7 +332,8 @@ static void all_that_is_told_adds_up_to_the_tree_in_a_storm(void)
         if (feed_count_of(&feed, 1) == 0) arm(true);
         if (rng_below(&rng, 3) != 0) apply(rng_below(&rng, 4));
         full = rng_below(&rng, 100) == 0;
-        if (rng_below(&rng, 5) == 0) turn();
+        slow = rng_below(&rng, 8) == 0;
+        if (rng_below(&rng, 2) == 0) turn();
         if (whole && rng_below(&rng, 10) == 0) {
             wholes++;
             feed_forget(&feed, 1);
@@ -389,42 +343,6 @@ static void all_that_is_told_adds_up_to_the_tree_in_a_storm(void)
     printf("# %d snapshots in %d pages, %d changes, %d lags\n", wholes, pages, changed, lags);
     OK(wholes > 50);
     OK(lags > 0);
-    end();
-}
-
-/* --- several owners of one user --- */
-
-static struct user_turns user;
-
-static struct user_turns *on_turns(void *ctx, uint64_t owner)
-{
-    (void) ctx, (void) owner;
-    return &user;
-}
-
-static bool only_the_other_waits(void *ctx, uint64_t owner)
-{
-    (void) ctx;
-    return owner != 1;
-}
-
-static void an_owner_that_does_not_read_holds_up_no_other_owner_of_its_user(void)
-{
-    const struct feed_wish first = {
-        .spec = { .owner = 2, .id = 5, .path = BYTES_LIT("/t"), .what = WATCH_TREE },
-        .snapshot = true
-    };
-
-    begin(7);
-    grow();
-    list_init(&user.backlog);
-    feed.io.turns = on_turns;
-    feed.io.waits = only_the_other_waits;
-    IS(feed_arm(&feed, &first, zxid), 0);
-    arm(true);
-    run();
-    OK(whole);
-    feed_forget(&feed, 2);
     end();
 }
 
@@ -456,7 +374,7 @@ static void only_a_few_snapshots_of_an_owner_are_under_way_at_once(void)
     feed.io.node = ignore_node;
     feed.io.page = count_page;
     for (wish.spec.id = 1; wish.spec.id <= MANY; wish.spec.id++) IS(feed_arm(&feed, &wish, zxid), 0);
-    while (feed_again(&feed)) feed_turn(&feed, &tree.view, zxid);
+    run();
     IS(finished, MANY);
     IS(under_way_max, 8);
     end();
@@ -468,12 +386,10 @@ int main(void)
     TEST(what_stands_there_is_told_and_then_what_changes);
     TEST(a_snapshot_of_nothing_is_one_empty_page);
     TEST(a_watch_of_one_node_is_told_of_that_node);
-    TEST(no_page_is_told_to_an_owner_that_does_not_read);
-    TEST(an_owner_that_does_not_read_holds_up_no_other_owner_of_its_user);
     TEST(a_watch_that_is_gone_gets_no_page);
     TEST(one_that_lagged_may_begin_anew);
     TEST(all_that_is_told_adds_up_to_the_tree_in_a_storm);
-    TEST(a_slow_read_ends_the_pages_of_a_turn);
+    TEST(a_slow_read_ends_a_page);
     TEST(only_a_few_snapshots_of_an_owner_are_under_way_at_once);
     return tap_done();
 }

@@ -36,10 +36,17 @@ static void event(enum event_kind kind, const char *path, const char *data)
                                  data == NULL ? (struct bytes){ 0 } : bytes_str(data) });
 }
 
+static uint64_t fire_to(watch_fire_fn each, bool replay)
+{
+    return watch_fire(&table, &(struct watch_delivery){
+                                  .audience = replay ? WATCH_FIRE_RUNS : WATCH_FIRE_LIVE,
+                                  .changes = &changes, .zxid = zxid, .each = each });
+}
+
 static const char *fire(bool replay)
 {
     told();
-    watch_fire(&table, &changes, zxid, replay, note, NULL);
+    fire_to(note, replay);
     watch_table_check(&table);
     changes_clear(&changes);
     zxid++;
@@ -162,8 +169,9 @@ static void a_run_hears_of_the_log_when_it_is_at_hand_and_lives_when_let_go(void
     event(EVENT_CHANGED, "/a", NULL);
     STR(fire(true), "1: 1 changed /a; ");
     watch_run_let_go(run); /* it goes with its last watch */
+    watch_unpark(&table, 1);
     event(EVENT_CHANGED, "/a", NULL);
-    STR(fire(false), "1: 1 changed /a 2 changed /a; ");
+    STR(fire(false), "1: 2 changed /a 1 changed /a; ");
     event(EVENT_CHANGED, "/a", NULL);
     STR(fire(true), "");
     end();
@@ -326,37 +334,6 @@ static void queued_watches_hear_nothing_and_leave_the_queue_in_order(void)
     end();
 }
 
-static uint64_t charged_steps;
-
-static bool note_steps(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
-{
-    (void) ctx;
-    (void) owner;
-    (void) watches;
-    charged_steps = steps;
-    return true;
-}
-
-static void the_hits_of_a_path_are_charged_once_although_no_watch_listens(void)
-{
-    enum { EVENTS = 100, WATCHES = 3 };
-    static char paths[EVENTS][16];
-    struct watch_spec spec = {
-        .owner = 1, .path = BYTES_LIT("/a"), .what = WATCH_TREE, .queued = true
-    };
-
-    begin();
-    table.afford = note_steps;
-    for (spec.id = 1; spec.id <= WATCHES; spec.id++) OK(watch_add(&table, &spec));
-    for (int i = 0; i < EVENTS; i++) {
-        snprintf(paths[i], sizeof paths[i], "/a/%d", i);
-        event(EVENT_CHANGED, paths[i], NULL);
-    }
-    STR(deliver(), "");
-    IS(charged_steps, EVENTS + WATCHES);
-    end();
-}
-
 static void each_level_down_to_the_longest_watched_tree_is_a_step(void)
 {
     enum { LEVELS = 500 };
@@ -366,32 +343,11 @@ static void each_level_down_to_the_longest_watched_tree_is_a_step(void)
     OK(add(1, 10, "/other", WATCH_TREE, false));
     for (int i = 0; i < LEVELS; i++) strcat(path, "/a");
     event(EVENT_CHANGED, path, NULL);
-    OK(watch_fire(&table, &changes, zxid, true, note, NULL) < LEVELS / 4);
+    OK(fire_to(note, true) < LEVELS / 4);
     strcpy(beside, path);
     beside[1] = 'b';
     OK(add(1, 11, beside, WATCH_TREE, false));
-    OK(watch_fire(&table, &changes, zxid, true, note, NULL) >= LEVELS);
-    end();
-}
-
-static bool evict(uint64_t owner, uint32_t watches)
-{
-    IS(watches, WATCH_MANY_HIT);
-    watch_drop(&table, owner);
-    return true;
-}
-
-static void only_an_owner_with_many_affected_watches_can_be_evicted(void)
-{
-    begin();
-    table.evicts = evict;
-    for (uint64_t id = 0; id < WATCH_MANY_HIT; id++) OK(add(1, id, "/2/7", WATCH_DATA, false));
-    add_on_own_paths(2, 100, NULL);
-    for (int i = 0; i < 2; i++) {
-        event(EVENT_CHANGED, "/2/7", NULL);
-        STR(deliver(), "2: 7 changed /2/7; ");
-    }
-    IS(watch_count(&table), 100);
+    OK(fire_to(note, true) >= LEVELS);
     end();
 }
 
@@ -440,7 +396,7 @@ static void watches_may_be_dropped_while_others_are_told(void)
     OK(add(2, 2, "/a", WATCH_DATA, false));
     event(EVENT_CHANGED, "/a", NULL);
     told();
-    watch_fire(&table, &changes, zxid, false, drop_others, NULL);
+    fire_to(drop_others, false);
     STR(told(), "1: 1 changed /a; ");
     IS(watch_count(&table), 0);
     end();
@@ -489,7 +445,8 @@ static void model_event(enum event_kind kind, int path)
     memset(fired, 0, sizeof fired);
     changes_clear(&changes);
     event(kind, text, NULL);
-    watch_fire(&table, &changes, zxid++, false, model_note, NULL);
+    fire_to(model_note, false);
+    zxid++;
     for (int o = 0; o < OWNERS; o++) {
         for (int i = 0; i < IDS; i++) {
             struct model *m = &model[o][i];
@@ -542,23 +499,6 @@ static void a_busy_table_fires_as_a_plain_list_would(void)
     end();
 }
 
-static bool affords_nothing(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
-{
-    (void) ctx, (void) owner, (void) steps, (void) watches;
-    return false;
-}
-
-static void an_unaffordable_watch_ends_without_a_search_by_id(void)
-{
-    begin();
-    table.afford = affords_nothing;
-    OK(add(1, 10, "/a", WATCH_TREE, false));
-    event(EVENT_DELETED, "/a/b", NULL);
-    STR(deliver(), "1: 10 deleted /a/b; ");
-    IS(watch_count(&table), 0);
-    end();
-}
-
 static void consecutive_ids_have_adjacent_chains(void)
 {
     size_t adjacent = 0;
@@ -584,16 +524,13 @@ int main(void)
     TEST(owners_come_by_their_first_event_watches_by_arming);
     TEST(an_id_is_armed_once_per_owner);
     TEST(a_dropped_owner_hears_nothing);
-    TEST(only_an_owner_with_many_affected_watches_can_be_evicted);
     TEST(new_watches_lie_in_order_however_the_old_ones_ended);
     TEST(dropped_watches_count_no_more_and_are_freed_in_parts);
-    TEST(the_hits_of_a_path_are_charged_once_although_no_watch_listens);
     TEST(each_level_down_to_the_longest_watched_tree_is_a_step);
     TEST(queued_watches_hear_nothing_and_leave_the_queue_in_order);
     TEST(what_the_owner_has_seen_is_not_fired);
     TEST(watches_may_be_dropped_while_others_are_told);
     TEST(a_busy_table_fires_as_a_plain_list_would);
-    TEST(an_unaffordable_watch_ends_without_a_search_by_id);
     TEST(consecutive_ids_have_adjacent_chains);
     return tap_done();
 }

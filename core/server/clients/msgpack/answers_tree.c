@@ -65,7 +65,7 @@ static bool climb_ends_page(struct nodes_page *page, const struct tree_walk *w,
                             uint64_t began_us)
 {
     page->steps += WALK_CLIMB_LEVELS_MAX * METER_NAME_STEPS +
-                   (kv_took_us(w->view) - began_us) * SHARE_UNIT_BYTES;
+                   (kv_took_us(w->view) - began_us) * METER_STEPS_OF_A_US;
     if (page->steps <= METER_PAGE_STEPS) return false;
     if (page->count > 0) page->more = true;
     else if (page->hidden.count == 0) page->climbed_len = w->path.len;

@@ -109,7 +109,6 @@ static void put_cells(struct service *s, struct backups *b)
     pack_bin(out, cells.len > 0 ? buf_bytes(&cells) : BYTES_LIT(""));
     pack_cstr(out, "more");
     pack_bool(out, !last);
-    conn_spend(b->reader, cells.len);
     buf_fini(&cells);
     b->asked = false;
     if (last) end(s, b);

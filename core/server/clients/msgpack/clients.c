@@ -64,7 +64,7 @@ static void put_client(struct conn *c, struct buf *out)
     put_uint(out, "connected_ms", now_ms - c->opened_ms);
     put_uint(out, "requests", c->asked_count);
     put_uint(out, "pending", c->jobs);
-    put_uint(out, "work", c->work);
+    put_uint(out, "work", conn_spent_us(c));
     put_uint(out, "sent_bytes", c->out.written);
     put_uint(out, "unread_bytes", out_queued(&c->out));
     put_uint(out, "watches", watches_count(c));

@@ -6,7 +6,6 @@
 #include "core/rpc/small.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/backups.h"
-#include "core/server/clients/msgpack/event_values.h"
 #include "core/server/clients/msgpack/requests.h"
 
 struct msgpack_conn {
@@ -27,7 +26,6 @@ struct msgpack_all {
     struct rpc_values values; /* the values of the current message */
     struct buf scratch;
     struct backups backups;
-    struct event_values event_values;
 };
 
 static inline struct msgpack_conn *msgpack_conn_of(struct conn *c)

@@ -20,7 +20,6 @@
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/own_facts.h"
-#include "core/server/clients/query_queue.h"
 #include "core/server/setup/markers.h"
 #include "core/server/setup/version.h"
 #include "core/server/net/clock.h"
@@ -150,7 +149,6 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
         rpc_error(out, msgid, ERR_WRONG_CLUSTER, text);
         return;
     }
-    query_queue_give_back(c);
     const int code = auth_hello(c, key->given ? key->bytes : (struct bytes){ 0 }, &why);
 
     if (code == ERR_PENDING) return;

@@ -1,6 +1,5 @@
 #include "core/server/clients/msgpack/notifications.h"
 
-#include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/watches.h"
 
@@ -34,17 +33,6 @@ static bool has_both_forms(const struct same_event *same)
     return same->values > 0 && same->values < same->count;
 }
 
-static struct event_values *event_values_of(const struct conn *c)
-{
-    return &((struct msgpack_all *) c->all)->event_values;
-}
-
-static size_t *account_of(const struct conn *c)
-{
-    return c->load.user == NULL ? &c->service->loads.value_bytes
-                                : &c->load.user->value_bytes;
-}
-
 /* Encodes [watch, kind, path, data]. `watch` is an array if the event fires several watches. */
 static void put_event(struct conn *c, const struct changes *changes,
                       const struct same_event *same, bool value)
@@ -62,8 +50,7 @@ static void put_event(struct conn *c, const struct changes *changes,
     }
     pack_cstr(out, event_name(e->kind));
     pack_str(out, e->path);
-    if (data)
-        event_values_put(event_values_of(c), &c->out, f->event, e->data, account_of(c));
+    if (data) pack_bin(out, e->data);
 }
 
 void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
@@ -76,15 +63,13 @@ void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
     /* What begin(c, "events", 2) writes. A loop iteration can send 250,000 of these. */
     buf_put_bytes_raw(out, BYTES_LIT("\x93\x02\xa6"
                                      "events\x92"));
-    event_values_begin(event_values_of(c), zxid);
     for (size_t i = 0; i < count; i += same.count) {
         same = same_event_at(firings + i, count - i);
         events += 1u + has_both_forms(&same);
     }
     pack_uint(out, zxid);
     pack_array(out, events);
-    for (size_t i = 0; i < count && (i == 0 || !meter_events_are_over(c));
-         i += same.count) {
+    for (size_t i = 0; i < count; i += same.count) {
         same = same_event_at(firings + i, count - i);
         put_event(c, changes, &same, firings[i].value);
         if (has_both_forms(&same)) put_event(c, changes, &same, !firings[i].value);

@@ -29,8 +29,6 @@
 enum {
     ZONE_BYTES = 16 << 10,
     HUGE_PAGE_BYTES = 2 << 20,
-    REPORT_BYTES_OF_A_STEP = 8,
-    SCANNED_BYTES_OF_A_STEP = 2, /* of a message with many values */
 };
 
 /* --- setup and cleanup --- */
@@ -51,7 +49,6 @@ static void close_all(void *own)
     msgpack_zone_destroy(&all->zone);
     buf_fini(&all->scratch);
     backups_fini(&all->backups);
-    event_values_clear(&all->event_values);
 }
 
 static void turn(struct service *s, void *own)
@@ -60,7 +57,6 @@ static void turn(struct service *s, void *own)
 
     greet_turn(s, all);
     backups_turn(s, &all->backups);
-    event_values_clear(&all->event_values);
 }
 
 static void open_conn(struct conn *c)
@@ -152,15 +148,10 @@ static enum rpc_scan_verdict scan(struct conn *c, struct bytes in, size_t *len)
 
 static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
 {
-    const struct rpc_scan *progress = &msgpack_conn_of(c)->scan;
-    const size_t began = progress->at;
-
     switch (scan(c, in, len)) {
     case RPC_SCAN_WHOLE:
         return FRAME_COMPLETE;
     case RPC_SCAN_MORE:
-        if (progress->values > LOAD_LARGE_BYTES && progress->at <= in.len)
-            load_charge_bulk(c, (progress->at - began) / SCANNED_BYTES_OF_A_STEP);
         return FRAME_INCOMPLETE;
     case RPC_SCAN_BAD:
         break;
@@ -196,12 +187,6 @@ static bool is_listing(enum method method)
            method == METHOD_RECIPE_LOG;
 }
 
-static bool is_report(enum method method)
-{
-    return is_listing(method) || method == METHOD_USER_REFUSED || method == METHOD_TOP ||
-           method == METHOD_SLOW;
-}
-
 /* Answers the methods that touch no state. They are not ordered with other requests. */
 static bool answered_at_once(struct conn *c, const struct rpc_message *m)
 {
@@ -209,8 +194,6 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     struct buf *out = conn_out(c);
 
     if (m->method == METHOD_HELLO) {
-        if (c->greeted)
-            conn_spend(c, SHARE_SMALL_BYTES); /* it costs as much as many pings */
         greet_hello(c, m->msgid, &all->values, out);
     } else if (!c->greeted) {
         rpc_error(out, m->msgid, ERR_NO_HELLO, HELLO_FIRST);
@@ -256,26 +239,15 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     return true;
 }
 
-/* Handles a method that is answered immediately, and charges the connection for it. The
- * cost is the response's size plus the work done, because a long search can have a short
- * response. */
-static bool answered_and_charged(struct conn *c, const struct rpc_message *m)
+/* A short response may have taken long, for example to compile rules, so the clock is read after it. */
+static bool answered_and_counted(struct conn *c, const struct rpc_message *m)
 {
     if (c->greeted && rpc_method_needs(m->method) == NEEDS_NODES) return false;
-    struct service *s = c->service;
-    const size_t before = c->out.pending.len;
-    const bool has_state = !s->installing;
-
-    if (has_state) meter_begin(s);
+    if (!c->service->installing) meter_begin(c->service);
     if (!answered_at_once(c, m)) return false;
-    const size_t bytes = c->out.pending.len - before,
-                 steps = has_state ? meter_steps(s) : 0;
-
-    if (bytes + steps <= SHARE_SMALL_BYTES) return true;
-    conn_spend(c, bytes + steps);
-    if (is_report(m->method)) load_charge_bulk(c, steps + bytes / REPORT_BYTES_OF_A_STEP);
+    if (m->method == METHOD_PING) return true;
+    conn_note_work(c, CLOCK_EVERY_BYTES);
     conn_count_output(c);
-    conn_note_slow_input(c);
     return true;
 }
 
@@ -432,7 +404,7 @@ static void request_come(struct conn *c, struct rpc_message *m)
     if (code == 0 && c->greeted && is_audited(m, values)) audit(c, m);
     if (code != 0 && !c->greeted) {
         rpc_error(conn_out(c), m->msgid, code, values->why);
-    } else if (code != 0 || !answered_and_charged(c, m)) {
+    } else if (code != 0 || !answered_and_counted(c, m)) {
         job_come(c, m, code);
     }
 }
@@ -461,38 +433,6 @@ static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes 
 
         snprintf(values->why, sizeof values->why, "%s", QUARANTINE_WHY);
         job_come(c, m, ERR_QUARANTINED);
-    }
-}
-
-/* True if the request can take milliseconds before any queue could defer it: it is a report, or its
- * permission check compiles rules. */
-static bool is_slow_at_once(const struct conn *c, enum method method)
-{
-    if (method == METHOD_NONE || method == METHOD_PING || !c->admission.admitted)
-        return false;
-    const enum method_needs needs = rpc_method_needs(method);
-    const bool edits_rules = method == METHOD_USER_ALLOW || method == METHOD_USER_DENY;
-
-    /* Only edits of rules check their node's permission on arrival. */
-    if (needs == NEEDS_NODES && !edits_rules) return false;
-    if (is_report(method) || method == METHOD_CERTIFICATES || method == METHOD_HELLO)
-        return true;
-    if (needs == NEEDS_NAME && method != METHOD_STATUS) return false;
-    return c->load.defers_report ||
-           (!c->service->installing && !conn_rules_are_compiled(c));
-}
-
-/* A large message has waited before it was decoded, and must not be decoded twice. */
-static void request_in_turn(struct conn *c, struct rpc_message *m, struct bytes message)
-{
-    if (c->load.user == NULL || !is_slow_at_once(c, m->method) ||
-        message.len > LOAD_LARGE_BYTES || msgpack_conn_of(c)->oversized) {
-        request_guarded(c, m, message);
-    } else if (load_may_report(c)) {
-        const uint32_t began_ms = meter_cpu_ms(&c->service->meter);
-
-        request_guarded(c, m, message);
-        load_reported(c, meter_cpu_ms(&c->service->meter) - began_ms);
     }
 }
 
@@ -531,10 +471,8 @@ static bool take(struct conn *c, struct bytes message)
     const bool sound =
         (all->is_small || rpc_decode(message, &all->zone, m) == 0) && m->type != 1;
 
-    if (!all->is_small && own->scan.values_of_whole > LOAD_LARGE_BYTES)
-        load_charge_bulk(c, own->scan.values_of_whole);
     if (sound && m->type == 0)
-        request_in_turn(c, m, message); /* notifications are ignored */
+        request_guarded(c, m, message); /* notifications are ignored */
     own->oversized = false;
     if (!all->is_small) release_values(&all->zone);
     if (!sound) {

@@ -1,6 +1,6 @@
 /* requests_calls.c -- builds the jobs for recipe calls, cancellations and queries. */
 #include "core/server/clients/msgpack/requests_inside.h"
-#include "core/server/clients/query_queue.h"
+#include "core/server/clients/job_query.h"
 
 enum { CALL_TIMEOUT_MAX_MS = 24 * 3600 * 1000 };
 

@@ -244,8 +244,7 @@ bool zk_acl_take(struct conn *c, const struct jute_list *given, struct buf *out)
         sound = take_entry(c, &a, &b) && b.list.len <= ACL_BYTES_MAX;
     }
     if (sound) buf_put_bytes_raw(out, acl_stored_form(buf_bytes(&b.list)));
-    if (b.list.len > SHARE_SMALL_BYTES)
-        conn_spend(c, b.list.len); /* `auth` entries expand */
+    conn_note_work(c, b.list.len); /* `auth` entries expand */
     buf_fini(&b.list);
     return sound;
 }

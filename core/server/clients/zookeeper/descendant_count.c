@@ -10,7 +10,7 @@
 #include "core/tree/path.h"
 #include "core/watch/walk.h"
 
-enum { NODE_COST_BYTES = 128 }; /* for conn_spend(): a seek and a read */
+enum { NODE_COST_BYTES = 128 }; /* for conn_note_work(): a seek and a read */
 
 struct zk_count {
     struct list member; /* of all at this server */
@@ -50,11 +50,10 @@ static uint64_t walk_one(struct zk_count *n, struct kv_view *view)
 static void walk_some(struct zk_count *n, struct conn *c)
 {
     if (list_empty(&n->member)) list_push(&((struct zk_all *) c->all)->counts, &n->member);
-    for (uint64_t work = 0;
-         !n->done && work < STEP_NODES_MAX && !conn_is_tired(c, false);) {
+    for (uint64_t work = 0; !n->done && work < STEP_NODES_MAX && !conn_slice_is_over(c);) {
         meter_begin(c->service);
         work += walk_one(n, driver_view(c->service->driver));
-        conn_spend(c, NODE_COST_BYTES + meter_steps(c->service));
+        conn_note_work(c, NODE_COST_BYTES + meter_steps(c->service));
     }
 }
 
@@ -164,12 +163,14 @@ void zk_counts_follow(struct zk_all *all, struct bytes ops)
 
     if (list_empty(&all->counts)) return;
     const uint64_t steps = follow_steps(ops);
+    uint64_t total = 0;
 
     LIST_EACH_SAFE(at, after, &all->counts)
     {
         struct zk_count *n = CONTAINER_OF(at, struct zk_count, member);
 
-        if (!meter_afford(n->conn, steps, 0)) restart(n);
+        if (total > METER_ATOMIC_STEPS) restart(n); /* this cannot wait for its turn */
+        total += steps;
     }
     while (!list_empty(&all->counts) && reader_left(&r) > 0) {
         CHECK(op_decode_valid(&r, &op) == 0);

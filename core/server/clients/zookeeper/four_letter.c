@@ -371,7 +371,6 @@ static void respond(struct conn *c, const struct word *w)
                          *reply = &all[w - words];
     const uint64_t now_ms = uv_now(c->service->loop);
 
-    conn_note_slow_input(c);
     for (int i = 0; i < ZK_WORDS; i++) {
         if (now_ms >= all[i].until_ms) buf_fini(&all[i].text);
     }

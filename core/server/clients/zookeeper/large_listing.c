@@ -6,7 +6,6 @@
 #include "core/server/clients/conn.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
-#include "core/server/clients/zookeeper/large_replies.h"
 #include "core/server/clients/zookeeper/sorted_names.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/acl_check.h"
@@ -14,7 +13,7 @@
 #include "core/tree/path.h"
 
 enum {
-    /* The cost of reading one name (a few microseconds), in the unit of conn_spend(). */
+    /* The cost of reading one name (a few microseconds), in the unit of conn_note_work(). */
     NAME_COST_BYTES = 64,
     KEPT_MS = 3000,     /* how long an unused listing is kept */
     AWAITED_MS = 60000, /* how long a listing is kept that is unfinished, or not read yet */
@@ -157,13 +156,13 @@ static void read_some(struct zk_listing *l, struct conn *c)
         kv_pausable_init(&pausable, driver_view(c->service->driver), l->pauses, &is_paused);
     const struct bytes path = buf_bytes(&l->path);
 
-    while (!l->whole && !conn_is_tired(c, false)) {
+    while (!l->whole && !conn_slice_is_over(c)) {
         meter_begin(c->service);
         const bool found =
             node_child_next(v, path, buf_bytes(&l->last), KV_FORWARD, &l->next);
         const struct buf swap = l->last;
 
-        conn_spend(c, NAME_COST_BYTES + meter_steps(c->service));
+        conn_note_work(c, NAME_COST_BYTES + meter_steps(c->service));
         l->whole = !found && !is_paused;
         l->pauses = is_paused ? l->pauses + 1 : 0;
         if (!found) break;
@@ -253,7 +252,8 @@ static bool gather(struct conn *c, struct zk_listing *l)
         read_some(l, c);
     }
     l->awaited = l->whole && !l->too_large; /* that result is soon outdated */
-    if (!l->whole) conn_wake(c);
+    if (!l->whole && l->reader == c) conn_wake(c);
+    else if (!l->whole) conn_retry(c);
     return l->whole;
 }
 
@@ -262,7 +262,7 @@ bool zk_listing_gathers(struct conn *c, struct bytes path)
     struct zk_listing *l = find(c, path);
 
     if (l == NULL && has_room(c)) l = begin(c, path);
-    if (l == NULL) conn_wake(c);
+    if (l == NULL) conn_retry(c);
     return l == NULL || !gather(c, l);
 }
 
@@ -285,13 +285,7 @@ bool zk_listing_waits(struct conn *c, struct bytes message)
         c->one_by_one = true;
         return true;
     }
-    if (zk_listing_gathers(c, path)) return true;
-    /* It waits for its turn here and not as a job, so that pings pass and the listing is kept. */
-    if (!zk_reply_is_large(c, zk_listing_bytes(c, path)) ||
-        (!conn_is_tired(c, false) && !load_large_must_wait(c)))
-        return false;
-    conn_wake(c);
-    return true;
+    return zk_listing_gathers(c, path);
 }
 
 bool zk_listing_is_whole(const struct conn *c, struct bytes path)
@@ -299,13 +293,6 @@ bool zk_listing_is_whole(const struct conn *c, struct bytes path)
     const struct zk_listing *l = find(c, path);
 
     return l != NULL && l->whole;
-}
-
-size_t zk_listing_bytes(const struct conn *c, struct bytes path)
-{
-    const struct zk_listing *l = find(c, path);
-
-    return l != NULL && l->whole ? l->names.bytes : 0;
 }
 
 int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)

@@ -28,7 +28,6 @@ bool zk_listing_waits(struct conn *c, struct bytes message);
  * also handles short lists. Returns true if the request must keep waiting. */
 bool zk_listing_gathers(struct conn *c, struct bytes path);
 bool zk_listing_is_whole(const struct conn *c, struct bytes path);
-size_t zk_listing_bytes(const struct conn *c, struct bytes path); /* 0 unless it is whole */
 /* zk_listing_put() appends the names at `path` in Jute encoding. It returns their number,
  * or one of these codes. */
 enum { ZK_NOT_GATHERED = -1, ZK_TOO_LARGE = -2 };

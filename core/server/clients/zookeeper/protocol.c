@@ -82,11 +82,7 @@ static bool must_wait(struct conn *c, struct bytes frame)
 {
     const struct bytes message = bytes_of(frame.ptr + 4, frame.len - 4);
 
-    if (!c->greeted) return false;
-    if (is_renewal(frame) || !conn_waits_for_rules(c))
-        return zk_listing_waits(c, message) || zk_count_waits(c, message);
-    conn_wake(c);
-    return true;
+    return c->greeted && (zk_listing_waits(c, message) || zk_count_waits(c, message));
 }
 
 static void ask(struct job *j, int32_t type, struct bytes body)

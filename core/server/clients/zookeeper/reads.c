@@ -7,7 +7,6 @@
 #include "core/server/clients/zookeeper/connect.h"
 #include "core/server/clients/zookeeper/descendant_count.h"
 #include "core/server/clients/zookeeper/large_listing.h"
-#include "core/server/clients/zookeeper/large_replies.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/sasl_login.h"
@@ -124,8 +123,6 @@ static int32_t put_names(struct buf *out, struct job *j, struct bytes path, uint
     j->unfinished = j->items_done > 0 && zk_listing_gathers(j->conn, path);
     if (j->unfinished) return ZK_NOT_GATHERED;
     if (count > ZK_NAMES_AT_ONCE || j->items_done > 0) {
-        if (zk_reply_is_deferred(j, zk_listing_bytes(j->conn, path)))
-            return ZK_NOT_GATHERED;
         const int32_t missing = zk_missing_put(out, v, path);
         const int32_t gathered = zk_listing_put(out, j->conn, path);
         if (gathered >= 0) return missing + gathered;
@@ -243,8 +240,7 @@ static int ephemerals(struct buf *out, struct job *j, const struct jute_ask *ask
         }
         fits = count <= ZK_NAMES_MAX && out->len <= end &&
                j->conn->service->meter.steps <= METER_ATOMIC_STEPS &&
-               !meter_is_overdue(&j->conn->service->meter, out->len - at) &&
-               !zk_reply_is_deferred(j, out->len - at);
+               !meter_is_overdue(&j->conn->service->meter, out->len - at) && !j->unfinished;
     }
     buf_fini(&key);
     buf_fini(&prefix);
@@ -293,10 +289,8 @@ static int read_many(struct buf *out, struct job *j)
         io_budget_of(driver_view(j->conn->service->driver), TRIES_OF_AN_ATTEMPT * j->tries);
     struct reader r = reader_of(buf_bytes(&j->body));
     struct jute_head h = jute_head_read(&r);
-    const size_t at = out->len;
 
-    for (; !h.done && !r.bad && !zk_reply_is_deferred(j, out->len - at);
-         h = jute_head_read(&r)) {
+    for (; !h.done && !r.bad && !j->unfinished; h = jute_head_read(&r)) {
         if (meter_cpu_steps(j->conn->service) > METER_ATOMIC_STEPS)
             return JUTE_SYSTEM_ERROR;
         j->unfinished = io_budget_has_waited_long(&io);
@@ -395,11 +389,9 @@ int zk_read(struct buf *out, struct job *j)
     if (j->method == JUTE_SET_WATCHES || j->method == JUTE_SET_WATCHES2) {
         return read_watches(out, j, &r, zxid);
     }
-    j->is_large = false;
     const size_t begun = zk_reply_begin(out, j, zxid, JUTE_OK), body = out->len;
     const int error = answer_body(out, j, &r);
 
-    zk_reply_count(j, out->len - body);
     if (!j->unfinished &&
         (error == JUTE_UNIMPLEMENTED || error == JUTE_LOGIN_REQUIRED || error == ZK_UNTOLD))
         j->ends = true;

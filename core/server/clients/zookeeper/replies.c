@@ -90,7 +90,7 @@ void zk_reply_to_ping(struct conn *c)
 {
     const struct job ping = { .conn = c, .method = JUTE_PING };
 
-    zk_reply(out_buf(&c->out), &ping, zk_conn_of(c)->zxid, JUTE_OK);
+    zk_reply(conn_out(c), &ping, zk_conn_of(c)->zxid, JUTE_OK);
 }
 
 /* Clients know only ZooKeeper's error codes. A temporary error (no leader, overload, shutdown)

@@ -4,7 +4,6 @@
 #include "core/server/clients/job_read.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/zookeeper/acl_check.h"
-#include "core/server/clients/zookeeper/large_replies.h"
 #include "core/tree/path.h"
 
 static const char *const special[] = { "/zookeeper", "/zookeeper/config",
@@ -140,7 +139,7 @@ int32_t zk_children_put(struct buf *out, struct job *j, struct bytes path,
     path = or_root(path);
     const size_t at = out->len, end = at + ZK_NAMES_BYTES_MAX;
     int32_t count = zk_missing_put(out, v, path);
-    while (!stops && !zk_reply_is_deferred(j, out->len - at) &&
+    while (!stops && !j->unfinished &&
            node_child_next(v, path, buf_bytes(&name), KV_FORWARD, &next)) {
         const struct buf swap = name;
 

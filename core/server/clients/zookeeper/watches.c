@@ -1,6 +1,7 @@
 #include "core/server/clients/zookeeper/watches.h"
 
 #include "core/base/errors.h"
+#include "core/server/clients/event_acls.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/watches.h"
@@ -166,30 +167,12 @@ static enum event_type type_of(const struct event *e)
     return CHILDREN_CHANGED;
 }
 
-/* Finds the node whose ACL decides who may see event `e`. This may be a node that the
- * transaction deleted, even if a new node now has its path. Returns false if there is no ACL to
- * check. */
-static bool find_subject(struct conn *c, const struct event *e, uint64_t zxid,
-                         struct node *n)
-{
-    struct driver *d = c->service->driver;
-    struct deletions *deletions = &driver_queries(d)->machine->deletions;
-    const bool exists = e->kind != EVENT_DELETED && node_read(driver_view(d), e->path, n);
-
-    if (exists && n->czxid < zxid) return true;
-    if (deletions->acls.len == 0 && !(exists && n->acl.len > 0)) return false;
-    return deletions_find(deletions, e->path, n) || exists;
-}
-
 /* A client receives events only for nodes that it may read. */
 static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
 {
-    struct node n;
-
-    /* Counts half the usual cost of a read, because the node is already cached. */
-    meter_add(c, METER_NODE_STEPS / 2 + e->path.len / METER_DATA_BYTES);
-    if (zk_path_is_hidden(e->path)) return false;
-    return !find_subject(c, e, zxid, &n) || zk_acl_allows(c, n.acl, ACL_READ);
+    meter_add(c, METER_NODE_STEPS / 2);
+    return !zk_path_is_hidden(e->path) &&
+           zk_acl_allows(c, event_acl(c->service, e, zxid), ACL_READ);
 }
 
 /* Decides what a watch reports when a special node such as /zookeeper is first stored.
@@ -210,7 +193,7 @@ void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
 {
     uint32_t last = UINT32_MAX;
 
-    for (size_t i = 0; i < count && (i == 0 || !meter_events_are_over(c)); i++) {
+    for (size_t i = 0; i < count; i++) {
         const struct event *e = changes_at(changes, firings[i].event);
         const bool stores = e->kind == EVENT_CREATED && zk_path_is_special(e->path);
 
