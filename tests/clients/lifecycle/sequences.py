@@ -8,7 +8,7 @@ from typing import Any, Callable, List, Tuple
 
 Step = Tuple[Any, ...]
 KINDS = {"lock": 2, "locks": 4, "read": 2, "write": 1, "semaphore": 1, "term": 1, "claim": 2,
-         "join": 2, "timed_lock": 0.5, "timed_claim": 0.5, "loop": 5}
+         "join": 2, "timed_lock": 1.5, "timed_claim": 0.5, "loop": 5}
 
 
 def fault(rng: random.Random, kind: str) -> List[Step]:
