@@ -230,6 +230,10 @@ static const char *signature_of(const char *name)
         { "lease", "p" },
         { "require_level", "nd" },
         { "wait_gone", "ppw" },
+        { "take_turn", "ppp" },
+        { "grant", "pd" },
+        { "claim", "pd" },
+        { "overdraft", "" },
     };
 
     for (size_t i = 0; i < COUNT_OF(signatures); i++) {
