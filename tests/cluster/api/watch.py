@@ -255,7 +255,7 @@ def a_reader_that_pauses_gets_every_event_before_its_next_response():
         made = [c.call("set", top, b"x" * 100000)["zxid"] for _ in range(300)]
         with cluster.connect(follower) as other:
             other.call("stat", top)
-            assert max(row["unread"] for row in other.call("client.list")["clients"]) < 1 << 20
+            assert max(row["unread_bytes"] for row in other.call("client.list")["clients"]) < 1 << 20
         w.call("stat", top)
         same(([z for z, _ in w.events], w.lagged), (made, []))
 

@@ -1,5 +1,4 @@
 /* t_client_limits.c -- how clients share a server's time, whatever their protocol. */
-#include "core/server/clients/attached.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/watches.h"
@@ -201,11 +200,10 @@ static void a_connection_that_ends_while_it_is_behind_gets_its_last_response(voi
 {
     struct conn *c = begin_with_slow_watcher();
 
-    tenure_condemn(world, LIST_FIRST(&c->sessions, struct attachment, by_conn)->session);
-    say(&one, "set /a x\nend\n");
+    say(&one, "set /a x\nfail\n");
     scene_run(world, 200);
     OK(c->is_behind);
-    STR(after_the_filler(4), "changed /a\nok\nok\n");
+    STR(after_the_filler(4), "changed /a\nok\nno busy\n");
     OK(one.ended);
     end();
 }

@@ -182,6 +182,28 @@ static void an_event_is_not_judged_by_a_later_node_at_the_same_path(void)
     end();
 }
 
+static void a_watcher_that_is_behind_gets_the_events_that_their_acls_allowed(void)
+{
+    begin();
+    zk_ask(&other, JUTE_ADD_WATCH, "si", "/", 1);
+    STR(zk_receive(&other, 1), "1:0");
+    struct service *s = &scene_node(world, 2)->front->service;
+
+    s->out_bytes += SERVICE_OUT_MAX - SERVICE_OUT_AIM / 4;
+    make_hers("/a", 0);
+    zk_ask(&one, JUTE_DELETE, "si", "/a", -1);
+    zk_ask(&one, JUTE_CREATE, "sdai", "/a", "", 0);
+    zk_ask(&one, JUTE_CREATE, "sdai", "/b", "", 0);
+    zk_ask(&one, JUTE_SET_ACL, "siissi", "/b", 1, 31, "digest", ANN, -1);
+    STR(zk_receive(&one, 4), "3:0 4:0 5:0 6:0");
+    scene_run(world, 100);
+    IS(s->feed.behind_count, 1);
+    s->out_bytes -= SERVICE_OUT_MAX - SERVICE_OUT_AIM / 4;
+    zk_ask(&other, JUTE_SYNC, "s", "/");
+    STR(zk_receive(&other, 3), "1 /a 1 /b 2:0");
+    end();
+}
+
 static void a_login_applies_to_the_writes_that_are_sent_behind_it(void)
 {
     begin();
@@ -254,6 +276,7 @@ int main(void)
     TEST(whoever_may_not_read_hears_nothing);
     TEST(a_deletion_is_reported_by_the_acl_of_the_deleted_node);
     TEST(an_event_is_not_judged_by_a_later_node_at_the_same_path);
+    TEST(a_watcher_that_is_behind_gets_the_events_that_their_acls_allowed);
     TEST(a_login_applies_to_the_writes_that_are_sent_behind_it);
     TEST(an_acl_elsewhere_does_not_turn_a_race_into_a_disconnect);
     TEST(a_digest_needs_one_name_and_one_hash);
