@@ -17,6 +17,8 @@ var ErrNotLeader = errors.New("tidelock: this process is not the leader")
 
 // Elector is a gocron.Elector. It campaigns in the background, and again after each loss.
 type Elector struct {
+	client   *tidelock.Client
+	path     string
 	term     atomic.Pointer[tidelock.Grant]
 	hasRival atomic.Bool // the last known leader is another process
 	stop     context.CancelFunc
@@ -28,8 +30,8 @@ type Elector struct {
 // needs the permissions election and read.
 func NewElector(client *tidelock.Client, path string) *Elector {
 	ctx, stop := context.WithCancel(context.Background())
-	e := &Elector{stop: stop, stopped: make(chan struct{})}
-	go e.observe(ctx, client, path)
+	e := &Elector{client: client, path: path, stop: stop, stopped: make(chan struct{})}
+	go e.observe(ctx)
 	go func() {
 		defer close(e.stopped)
 		defer stop()
@@ -42,9 +44,9 @@ func NewElector(client *tidelock.Client, path string) *Elector {
 	return e
 }
 
-func (e *Elector) observe(ctx context.Context, client *tidelock.Client, path string) {
-	_ = client.Election(path).Observe(ctx, func(leader *tidelock.Leader) error {
-		e.hasRival.Store(leader != nil && leader.Session != client.Status().Session)
+func (e *Elector) observe(ctx context.Context) {
+	_ = e.client.Election(e.path).Observe(ctx, func(leader *tidelock.Leader) error {
+		e.hasRival.Store(leader != nil && leader.Session != e.client.Status().Session)
 		return nil
 	})
 	// Without an observer, a run that waited for the next term could repeat the last leader's run.
@@ -66,8 +68,14 @@ func (e *Elector) IsLeader(ctx context.Context) error {
 		}
 		select {
 		case <-e.stopped:
+			if !errors.Is(e.err, context.Canceled) {
+				warn(e.client, "job_skipped", e.path, e.err)
+			}
 			return e.err
 		default:
+		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			warn(e.client, "job_skipped", e.path, errors.New("no leader was elected in time"))
 		}
 		if e.hasRival.Load() || ctx.Err() != nil {
 			return ErrNotLeader

@@ -3,6 +3,9 @@ package tidelockgocron
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +51,33 @@ func TestALockOutlastsAShortJob(t *testing.T) {
 	eventually(t, nil, func() error { return run(short, job) })
 }
 
+// lines receives the output of a logger.
+type lines chan string
+
+func (l lines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestASkippedRunIsLoggedUnlessAnotherProcessHasIt(t *testing.T) {
+	client, logged := tidelocktest.Start(t).Connect(t, tidelock.Options{Session: time.Minute}), make(lines, 8)
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(logged, nil)))
+	expect(t, run(NewLocker(client, "/jobs", time.Hour), "job"), nil)
+	expect(t, run(NewLocker(client, "/jobs", 0), "job"), ErrLocked)
+	expect(t, run(NewLocker(client, "jobs", 0), "job"), tidelock.ErrBadPath)
+	invalid := NewElector(client, "leader")
+	eventually(t, tidelock.ErrBadPath, func() error { return invalid.IsLeader(ctx) })
+	if len(logged) != 2 {
+		t.Fatalf("got %d lines, want 2", len(logged))
+	}
+	for _, path := range []string{"jobs/job", "leader"} {
+		if line := <-logged; !strings.Contains(line, fmt.Sprintf("job_skipped path=%s cause=\"bad_path", path)) {
+			t.Errorf("got %q for %s", line, path)
+		}
+	}
+}
+
 func TestARunThatHasLostItsLockExcludesItsProcessUntilItEnds(t *testing.T) {
 	server := tidelocktest.Start(t)
 	client := server.Connect(t, tidelock.Options{Session: time.Minute})
@@ -74,8 +104,6 @@ func TestOneElectorLeadsAndAnotherFollowsIt(t *testing.T) {
 	expect(t, first.IsLeader(ctx), ErrNotLeader)
 	second.Close()
 	eventually(t, nil, func() error { return first.IsLeader(ctx) })
-	invalid := NewElector(client, "leader")
-	eventually(t, tidelock.ErrBadPath, func() error { return invalid.IsLeader(ctx) })
 }
 
 func TestTheFirstLeaderRunsAJobThatStartsImmediately(t *testing.T) {

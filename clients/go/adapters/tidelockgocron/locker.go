@@ -2,11 +2,15 @@
 //
 // gocron cannot stop a running job when its lock or term is lost. The job should get its grant when
 // it starts, and work with the grant's Context, which ends with the grant and guards the job's writes.
+//
+// gocron ignores the errors of a locker or an elector, so this package logs them: to the client's Logger,
+// or else to slog's default logger.
 package tidelockgocron
 
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/url"
 	"strings"
 	"sync"
@@ -26,6 +30,14 @@ const (
 
 // ErrLocked makes gocron skip a run, because another run has the job's lock.
 var ErrLocked = errors.New("tidelock: another run of the job has the lock")
+
+func warn(client *tidelock.Client, event, path string, cause error) {
+	logger := client.Logger
+	if logger == nil {
+		logger = slog.Default()
+	}
+	logger.Warn(event, "path", path, "cause", cause.Error())
+}
 
 // Locker is a gocron.Locker. Each job has the lock directory/NAME, with NAME percent-encoded.
 type Locker struct {
@@ -53,6 +65,16 @@ func (l *Locker) Grant(job string) *tidelock.Grant {
 // Lock acquires a job's lock without waiting. A run that has lost its lock still excludes the other
 // runs in this process.
 func (l *Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
+	run, err := l.start(ctx, job)
+	if err != nil && !errors.Is(err, ErrLocked) && ctx.Err() == nil {
+		warn(l.client, "job_skipped", l.pathOf(job), err)
+	}
+	return run, err
+}
+
+func (l *Locker) pathOf(job string) string { return l.directory + "/" + url.PathEscape(job) }
+
+func (l *Locker) start(ctx context.Context, job string) (gocron.Lock, error) {
 	if _, running := l.running.LoadOrStore(job, nil); running {
 		return nil, ErrLocked
 	}
@@ -76,7 +98,7 @@ func (l *Locker) acquire(ctx context.Context, job string) (*tidelock.Grant, erro
 	if _, err := l.client.OpenSession(ctx); err != nil {
 		return nil, err
 	}
-	grant, acquired, err := l.client.Mutex(l.directory + "/" + url.PathEscape(job)).TryLock(ctx)
+	grant, acquired, err := l.client.Mutex(l.pathOf(job)).TryLock(ctx)
 	if err == nil && !acquired {
 		err = ErrLocked
 	}
@@ -116,6 +138,14 @@ func (l *lock) hold() error {
 // Unlock returns the cause if the lock was lost. It ignores the context, which gocron cancels at a
 // shutdown: a process that exits before the release would block the job until its session expires.
 func (l *lock) Unlock(context.Context) error {
+	err := l.finish()
+	if err != nil && !errors.Is(err, tidelock.ErrClosed) {
+		warn(l.locker.client, "job_lock_lost", l.locker.pathOf(l.job), err)
+	}
+	return err
+}
+
+func (l *lock) finish() error {
 	if !l.locker.running.CompareAndDelete(l.job, l.grant) {
 		return l.grant.Err()
 	}
