@@ -10,6 +10,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 const accessBytesMax = 16 << 20
@@ -68,25 +69,14 @@ func (a *access) readFile(path string) ([]*pem.Block, error) {
 }
 
 func (a *access) parseContent(content []byte) ([]*pem.Block, error) {
-	if err := checkEncoding(content); err != nil {
-		return nil, err
+	switch {
+	case len(content) == 0:
+		return nil, errors.New("the file is empty: create an access file with `tidelock user add`")
+	case !utf8.Valid(content) || bytes.IndexByte(content, 0) >= 0:
+		return nil, errors.New("the file is not UTF-8 text: save UTF-16 as UTF-8, and convert DER, PKCS#7 or PKCS#12 to " +
+			"PEM with openssl")
 	}
 	return a.parse(string(content))
-}
-
-// checkEncoding names the formats that other tools produce in place of PEM.
-func checkEncoding(content []byte) error {
-	switch {
-	case len(content) < 2:
-		return errors.New("the file is empty: create an access file with `tidelock user add`")
-	case content[0] == 0x30 && content[1] >= 0x80 && content[1] <= 0x84:
-		return errors.New("the file is binary, but must be PEM. Convert it with `openssl x509 -inform DER` (for DER), " +
-			"`openssl pkcs7 -print_certs` (for PKCS#7) or `openssl pkcs12 -nodes` (for PKCS#12)")
-	case bytes.HasPrefix(content, []byte{0xff, 0xfe}), bytes.HasPrefix(content, []byte{0xfe, 0xff}),
-		(content[0] == 0) != (content[1] == 0):
-		return errors.New("the file is encoded as UTF-16: save it as UTF-8 text with PEM blocks")
-	}
-	return nil
 }
 
 // parse takes the settings, which may be anywhere outside the PEM blocks, and returns the blocks.

@@ -16,37 +16,76 @@ const checkDelay = 10 * time.Millisecond
 // than one in so many of it.
 const holdRefreshShare = 20
 
-// acquire calls a function that returns a grant. It returns no grant if the function returns nil.
-// If the grant was deleted before the caller could get it, acquire fails with ErrLockLost.
-func (c *Client) acquire(ctx context.Context, function string, args Map, with []Option) (*Grant, Map, error) {
-	options, _ := c.checkedOptions(ctx, with)
-	r, err := newCall(function, args, options)
-	if err != nil {
-		return nil, nil, err
+// Acquire waits for the grant of any recipe function that declares one, such as "mylock.acquire". The
+// context limits the wait, not the time for which the grant is held. As with [Client.Call], paths in
+// args are full paths. It accepts [Wait], [ReleaseWith] and guards.
+func (c *Client) Acquire(ctx context.Context, function string, args Map, with ...Option) (*Grant, error) {
+	if err := c.checkRecipePaths("call", []any{function, args}); err != nil {
+		return nil, err
 	}
-	return c.acquireAt(ctx, r, r.path, asDuration(args["lease"]))
+	return c.waitFor(ctx, grantKind{}, function, args, with)
 }
 
-func (c *Client) acquireAt(ctx context.Context, r *request, path string, lease time.Duration) (g *Grant, _ Map, err error) {
-	r.adopts, r.lockPath = true, path
+// TryAcquire is like [Client.Acquire], but gives up if it would have to wait.
+func (c *Client) TryAcquire(ctx context.Context, function string, args Map, with ...Option) (grant *Grant, ok bool, err error) {
+	if err := c.checkRecipePaths("call", []any{function, args}); err != nil {
+		return nil, false, err
+	}
+	return c.try(ctx, grantKind{}, function, args, with)
+}
+
+// Do waits for a grant as [Client.Acquire] does, and then runs task under it as [Grant.Do] describes.
+func (c *Client) Do(ctx context.Context, function string, args Map, task func(context.Context, *Grant) error, with ...Option) error {
+	g, err := c.Acquire(ctx, function, args, with...)
+	if err != nil {
+		return err
+	}
+	return g.Do(ctx, task)
+}
+
+// acquire calls a function that returns a grant. It returns no grant if the function returns nil.
+// If the grant was deleted before the caller could get it, acquire fails with ErrLockLost.
+func (c *Client) acquire(ctx context.Context, kind grantKind, function string, args Map, with []Option) (*Grant, error) {
+	options, _ := c.checkedOptions(ctx, with)
+	if release, given := options[releaseKey].(string); given {
+		kind.release = ending{function: release}
+		delete(options, releaseKey)
+	}
+	sent := make(Map, len(args))
+	for name, value := range args {
+		sent[name] = value
+	}
+	r, err := newCall(function, sent, options)
+	if err != nil {
+		return nil, err
+	}
+	if r.kind = &kind; !kind.shared {
+		r.laneName = laneOf(function, sent)
+	}
+	return c.acquireAt(ctx, r, r.path)
+}
+
+func (c *Client) acquireAt(ctx context.Context, r *request, path string) (g *Grant, err error) {
+	r.lockPath = path
 	watch := c.measure(ctx, MeasuredWait, r.function, path)
 	defer func() { watch.stopWait(g, err) }()
 	began := time.Now()
 	result, err := c.do(ctx, r)
-	value := asMap(result["value"])
-	if err != nil || value == nil {
-		return nil, nil, err
+	if err != nil || result["value"] == nil {
+		return nil, err
 	}
-	g, err = r.adoptGrant(ctx, began, lease)
-	return g, value, r.explain(err)
+	g, err = r.adoptGrant(ctx, began)
+	return g, r.explain(err)
 }
 
 // adoptGrant returns the grant in the result of a call that started at began, or gives it back.
-func (r *request) adoptGrant(ctx context.Context, began time.Time, lease time.Duration) (*Grant, error) {
+func (r *request) adoptGrant(ctx context.Context, began time.Time) (*Grant, error) {
 	s, value := r.session, asMap(r.result["value"])
-	g, err := s.newGrant(value, releaseFunctions[r.function], lease)
-	if err == nil && (value["remaining"] != nil || lease != 0) {
-		err = g.limit(ctx, began, asDuration(value["remaining"])+lease)
+	g, err := s.newGrant(r, value)
+	if err == nil && g.kind.lease != 0 {
+		err = g.limit(ctx, began, g.kind.lease)
+	} else if err == nil && value["remaining"] != nil {
+		err = g.limit(ctx, began, asDuration(value["remaining"]))
 	}
 	if err == nil && time.Since(began) > confirmAfter {
 		err = g.confirm(ctx, r)
@@ -80,11 +119,11 @@ func asDuration(ms any) time.Duration { return time.Duration(asInt(ms)) * time.M
 func (g *Grant) limit(ctx context.Context, sent time.Time, remaining time.Duration) error {
 	c := g.session.client
 	if time.Since(sent) > remaining/holdRefreshShare {
-		if g.lease != 0 {
-			return g.extend(ctx, Wait(cleanupTimeout))
+		if g.kind.lease != 0 {
+			return g.kind.renew(g, ctx, Wait(cleanupTimeout))
 		}
 		sent = time.Now()
-		current, err := c.call(ctx, "lock.remaining", Map{"path": g.node, "token": g.Token}, []Option{Wait(cleanupTimeout), Unguarded()})
+		current, err := c.call(ctx, g.kind.remaining, Map{"path": g.node, "token": g.Token}, []Option{Wait(cleanupTimeout), Unguarded()})
 		if err != nil {
 			return err
 		}
@@ -96,8 +135,15 @@ func (g *Grant) limit(ctx context.Context, sent time.Time, remaining time.Durati
 	return nil
 }
 
-func (s *Session) newGrant(value Map, releaseFunction string, lease time.Duration) (*Grant, error) {
-	c := s.client
+func (s *Session) newGrant(r *request, value Map) (*Grant, error) {
+	c, kind := s.client, *r.kind
+	if kind.release = kind.releaseOf(value); kind.release.function == "" {
+		return nil, newError("bad_params", "%s has run, but its result is not a grant: declare `grant = {}` in the "+
+			"function's `about` entry, or return {path, token} and pass the option ReleaseWith", r.function)
+	}
+	if kind.remaining == "" && value["remaining"] != nil {
+		kind.remaining = r.function + "._remaining"
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !s.live() {
@@ -108,12 +154,12 @@ func (s *Session) newGrant(value Map, releaseFunction string, lease time.Duratio
 	}
 	g := &Grant{
 		Path: c.localPath(asString(value["path"])), node: asString(value["path"]), Token: asInt(value["token"]),
-		session: s, releaseFunction: releaseFunction, lease: lease,
+		Result: value, session: s, kind: kind, listed: append([]any(nil), asList(value["paths"])...),
 		confirmed: make(chan struct{}), unconfirmed: map[string]bool{},
 	}
 	g.own = scope{client: c, guard: g}
 	g.ctx, g.cancel = context.WithCancel(g.own.attach(context.Background(), g))
-	if g.paths = asList(value["paths"]); g.paths == nil {
+	if g.paths = g.listed; g.paths == nil {
 		g.paths = []any{g.node}
 	}
 	for _, path := range g.paths {
@@ -154,29 +200,23 @@ func (g *Grant) confirm(ctx context.Context, acquisition *request) error {
 }
 
 // waitFor acquires a grant, and waits again if the grant is lost before the caller gets it.
-func (c *Client) waitFor(ctx context.Context, function string, args Map, with []Option) (*Grant, Map, error) {
+func (c *Client) waitFor(ctx context.Context, kind grantKind, function string, args Map, with []Option) (*Grant, error) {
 	if limit, limited := applyOptions(with)[waitKey].(time.Duration); limited {
 		until := time.Now().Add(limit)
 		with = append(with[:len(with):len(with)], func(options Map) { options[waitKey] = time.Until(until) })
 	}
 	for {
-		g, value, err := c.acquire(ctx, function, args, with)
+		g, err := c.acquire(ctx, kind, function, args, with)
 		if g == nil && err == nil {
-			return nil, nil, newError("bad_message", "the recipe function %s returned without acquiring a lock", function)
+			return nil, newError("timeout", "the recipe function %s returned without acquiring a lock", function)
 		}
 		if Name(err) != "lock_lost" {
-			return g, value, err
+			return g, err
 		}
 	}
 }
 
-func (c *Client) grant(ctx context.Context, function string, args Map, with []Option) (*Grant, error) {
-	g, _, err := c.waitFor(ctx, function, args, with)
-	return g, err
-}
-
-func (c *Client) tryGrant(ctx context.Context, function string, args Map, with []Option) (*Grant, bool, error) {
-	args["try"] = true
-	g, _, err := c.acquire(ctx, function, args, with)
+func (c *Client) try(ctx context.Context, kind grantKind, function string, args Map, with []Option) (*Grant, bool, error) {
+	g, err := c.acquire(ctx, kind, function, args, append(with[:len(with):len(with)], argument("try", true)))
 	return g, g != nil, err
 }

@@ -17,7 +17,7 @@ const (
 	reentrantLane = "reentrant " // a re-entrant call must not queue behind those that wait for its lock
 )
 
-// admission limits the calls that wait in the built-in recipes. Its lanes keep a crowded path from
+// admission limits the acquisitions that wait. Its lanes keep a crowded path from
 // delaying the calls for other paths.
 type admission struct {
 	admitted int
@@ -44,22 +44,15 @@ func argumentsOf(args any) Map {
 	return entries
 }
 
-// laneOf returns the name of the lane of a call that may wait in a first-come, first-served queue,
-// and otherwise "".
+// laneOf returns the name of an acquisition's lane, or "" if it cannot wait.
 func laneOf(function string, args Map) string {
-	switch function {
-	case "lock.acquire", "lock.acquire_all", "rwlock.read", "rwlock.write", "semaphore.acquire",
-		"election.campaign", "queue.take", "queue.claim", "id.lease":
-	default:
-		return ""
-	}
 	switch {
 	case args["try"] == true:
 		return ""
 	case args["reentrant"] == true:
 		return reentrantLane + function + asString(args["path"])
-	case function == "lock.acquire_all":
-		return fmt.Sprint(args["paths"])
+	case args["path"] == nil:
+		return fmt.Sprint(function, args["paths"])
 	}
 	return asString(args["path"])
 }

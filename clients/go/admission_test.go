@@ -15,7 +15,7 @@ func TestQueuedCallsAreAdmittedInOrderWithinTheLimit(t *testing.T) {
 			path = "/" + strconv.Itoa(i)
 		}
 		r, _ := newCall("lock.acquire", Map{"path": path}, nil)
-		r.session, r.seq = s, int64(i)
+		r.session, r.seq, r.laneName = s, int64(i), laneOf(r.function, Map{"path": path})
 		s.admit(r)
 	}
 	finished, last := 0, int64(-1)

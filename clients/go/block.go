@@ -77,7 +77,7 @@ func (g *Grant) do(ctx context.Context, task func(context.Context, *Grant) error
 			"share the Mutex instead", g.Path)
 	case !entered:
 		cause := g.endCause()
-		g.startRelease(g.releaseFunction)
+		g.startRelease(g.kind.release)
 		return g.lost(cause)
 	}
 	defer func() { err = b.leave(ctx, err) }()
@@ -129,7 +129,7 @@ func (b *scopedTask) leave(ctx context.Context, taskErr error) error {
 	g, c := b.grant, b.grant.session.client
 	c.mu.Lock()
 	if b.outer == nil {
-		g.releaseFor(&b.scope, g.releaseFunction)
+		g.releaseFor(&b.scope, g.kind.release)
 	}
 	b.forget()
 	held, overtaken := g.held(), b.overtaken

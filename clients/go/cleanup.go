@@ -1,61 +1,26 @@
 package tidelock
 
-import (
-	"strconv"
-	"strings"
-	"time"
-)
+import "time"
 
 const cleanupRetryDelay = time.Second
 
-// releaseFunctions maps each built-in function that returns a grant to the function that gives the
-// grant back.
-var releaseFunctions = map[string]string{
-	"lock.acquire":      "lock.release",
-	"lock.acquire_all":  "lock.release",
-	"rwlock.read":       "rwlock.release",
-	"rwlock.write":      "rwlock.release",
-	"rwlock.upgrade":    "rwlock.release",
-	"rwlock.downgrade":  "rwlock.release",
-	"semaphore.acquire": "semaphore.release",
-	"election.campaign": "election.resign",
-	"queue.claim":       "queue.give_back",
-	"registry.join":     "registry.leave",
-	"id.lease":          "id.release",
-}
-
 // undo gives back what a withdrawn call has acquired.
 func (s *Session) undo(r *request, value Map) {
-	switch release := releaseFunctions[r.function]; {
+	switch release := r.kind.releaseOf(value); {
 	case value == nil:
-	case r.function == "queue.take":
-		priority, _, _ := strings.Cut(asString(value["item"]), "-")
-		number, _ := strconv.Atoi(priority)
-		s.cleanUp("queue.add", Map{"path": r.path, "value": value["value"], "priority": number})
+	case r.putBack != nil:
+		r.putBack(value)
 	case r.member != "": // endJoin decides
-	case release != "":
+	case release.function != "":
 		r.replaces.loseToUpgrade()
-		s.cleanUp(release, releaseArgs(release, asString(value["path"]), value["token"], asList(value["paths"]), true))
+		s.cleanUp(release, release.args(asString(value["path"]), asInt(value["token"]), asList(value["paths"]), true))
 	}
-}
-
-// releaseArgs returns the arguments that end a grant. A claim that the application never saw is
-// unused, and costs its item no attempt.
-func releaseArgs(function, path string, token any, paths []any, unused bool) Map {
-	args := Map{"path": path, "token": token}
-	if len(paths) > 1 {
-		args["paths"] = paths
-	}
-	if unused && function == "queue.give_back" {
-		args["unused"] = true
-	}
-	return args
 }
 
 // cleanUp sends a call that must take effect even if no caller waits for it.
-func (s *Session) cleanUp(function string, args Map) *request {
-	r := s.sendDetached("call", []any{function, args}, nil)
-	r.cleanupArgs = args
+func (s *Session) cleanUp(how ending, args Map) *request {
+	r := s.sendDetached("call", []any{how.function, args}, nil)
+	r.ending, r.cleanupArgs, r.insistent = how, args, how.onlyDeletes
 	return r
 }
 
@@ -76,38 +41,40 @@ func (s *Session) sendDetached(method string, args []any, options Map) *request 
 	return r
 }
 
-// cleanupFailed keeps a rejected cleanup from leaving a grant behind. Functions that create nodes
-// can fail on a full disk. Insisting on them would block the session's other releases, so they are
-// replaced by deletions, which need no space, or repeated as new writes.
+// cleanupFailed keeps a rejected cleanup from leaving a grant behind. A function that creates nodes can
+// fail on a full disk, and insisting on it would block the session's other releases. So the grant's
+// nodes are deleted, which needs no space and ends the grant as the end of its session would. If that
+// could harm other work, the call is repeated as a new write.
 func (s *Session) cleanupFailed(r *request, err error) {
 	_, temporary := retryLimits[Name(err)]
-	path, token := r.cleanupArgs["path"], r.cleanupArgs["token"]
+	key := grantKey{asString(r.cleanupArgs["path"]), asInt(r.cleanupArgs["token"])}
+	// A re-entrant grant shares its node, and a closed client no longer lists the grants of its tasks.
+	mayDelete := key.token != 0 && len(s.grants[key]) == 0 && s.client.closed == nil
 	switch {
 	case s.err != nil:
-	case r.function == "queue.give_back", r.function == "registry.leave",
-		r.function == "queue.done" && !temporary: // an item without a claim is delivered again
-		r.fallback = s.sendDetached("delete", []any{path}, Map{"guard": []any{[]any{path, token}}})
-		r.fallback.insistent = true
-	case temporary:
-		s.client.after(cleanupRetryDelay, func() { s.cleanUp(r.function, r.cleanupArgs) })
-	}
-}
-
-// movesQueueItem reports whether closing the session now could lose or repeat a queue item.
-func (s *Session) movesQueueItem() bool {
-	for _, r := range append(requests(&s.unsent), requests(&s.open)...) {
-		if r.detached && (r.function == "queue.done" || r.function == "queue.add") ||
-			r.withdrawn && r.function == "queue.take" {
-			return true
+	case temporary && (r.ending.movesItem || !mayDelete):
+		s.client.after(cleanupRetryDelay, func() { s.cleanUp(r.ending, r.cleanupArgs) })
+	case mayDelete:
+		paths := asList(r.cleanupArgs["paths"])
+		if paths == nil {
+			paths = []any{key.path}
+		}
+		for _, path := range paths {
+			r.fallback = s.sendDetached("delete", []any{path}, Map{"guard": []any{[]any{path, key.token}}})
+			r.fallback.insistent = true
 		}
 	}
-	return false
 }
 
-// returnsClaim reports whether closing the session now could cost a queue item an attempt.
-func (s *Session) returnsClaim() bool {
+// movesItem reports whether closing the session before the response could lose or repeat a queue item.
+func (r *request) movesItem() bool { return r.ending.movesItem || r.withdrawn && r.putBack != nil }
+
+// givesBack reports whether the request is a release, or may be followed by one.
+func (r *request) givesBack() bool { return r.cleanupArgs != nil || r.withdrawn && r.kind != nil }
+
+func (s *Session) hasPending(matches func(*request) bool) bool {
 	for _, r := range append(requests(&s.unsent), requests(&s.open)...) {
-		if r.function == "queue.give_back" || r.withdrawn && r.function == "queue.claim" {
+		if matches(r) {
 			return true
 		}
 	}

@@ -9,8 +9,9 @@ func TestAGrantIsDeletedIfItsReleaseFailsOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	ctx, c := connectForTest(t)
 	failRelease := func(g *Grant) {
-		r := &request{function: g.releaseFunction, cleanupArgs: Map{"path": g.Path, "token": g.Token}}
+		r := &request{ending: g.kind.release, cleanupArgs: Map{"path": g.Path, "token": g.Token}}
 		c.mu.Lock()
+		g.end(nil)
 		g.session.cleanupFailed(r, ErrDiskFull)
 		c.mu.Unlock()
 		if _, err := c.await(ctx, r.fallback); err != nil {

@@ -4,7 +4,7 @@ import "context"
 
 // Close stops the work under the client's grants, and then hands them over. It reports every grant as
 // lost with [ErrClosed], and pending and later calls fail with that error. The session is kept until
-// the tasks of Do, [Client.WhileLeading] and [Queue.Work] have returned.
+// the tasks of Do and of all loops have returned.
 //
 // Close waits up to 3 seconds for those tasks, and up to 3 more for a server. The rest continues in
 // the background; if the process exits first, the session expires. Close may be called repeatedly,

@@ -20,6 +20,8 @@ type Leader struct {
 	Since   time.Time
 }
 
+var termKind = grantKind{release: ending{function: "election.resign", outcome: "resigned", onlyDeletes: true}, patient: true}
+
 // Election returns the election at path. It sends no request.
 func (c *Client) Election(path string) *Election { return &Election{c, c.FullPath(path)} }
 
@@ -62,12 +64,12 @@ func (c *Client) WhileLeading(ctx context.Context, path, value string, task func
 
 // Campaign waits to be elected, and publishes value to the observers.
 func (e *Election) Campaign(ctx context.Context, value string, with ...Option) (*Grant, error) {
-	return e.client.grant(ctx, "election.campaign", Map{"path": e.path, "value": value}, with)
+	return e.client.waitFor(ctx, termKind, "election.campaign", Map{"path": e.path, "value": value}, with)
 }
 
 // TryCampaign becomes the leader if that is possible without waiting.
 func (e *Election) TryCampaign(ctx context.Context, value string, with ...Option) (term *Grant, ok bool, err error) {
-	return e.client.tryGrant(ctx, "election.campaign", Map{"path": e.path, "value": value}, with)
+	return e.client.try(ctx, termKind, "election.campaign", Map{"path": e.path, "value": value}, with)
 }
 
 // Proclaim changes the published value. It fails with [ErrNotLeader] if the term has ended.

@@ -8,24 +8,28 @@ import (
 )
 
 // Grant is something that a session holds: a lock, semaphore permits, a leader's term, a queue
-// claim or a membership. A grant can be lost at any time, so work under it with [Grant.Do] or
-// [Grant.Context], whose contexts guard the client's writes. Protect other systems with the token.
+// claim, a membership, or what your own recipe grants. It can be lost at any time, so work under it with
+// [Grant.Do] or [Grant.Context], whose contexts guard the client's writes. Protect other systems with
+// the token.
 type Grant struct {
 	Path  string // the ephemeral node that represents the grant
 	Token int64  // the fencing token, which is higher than that of every earlier holder
 
-	node            string // Path with the prefix
-	session         *Session
-	releaseFunction string
-	paths           []any // all its nodes; only a MultiMutex has more than one
-	ctx             context.Context
-	cancel          context.CancelFunc
-	own             scope         // of ctx
-	confirmed       chan struct{} // closed when a server has first checked all nodes
+	// Result is the whole result of the function that granted it, with the recipe's own fields.
+	Result Map `json:"-"`
+
+	node      string // Path with the prefix
+	session   *Session
+	kind      grantKind
+	listed    []any // the paths of Result, if it has them
+	paths     []any // all its nodes
+	ctx       context.Context
+	cancel    context.CancelFunc
+	own       scope         // of ctx
+	confirmed chan struct{} // closed when a server has first checked all nodes
 
 	unconfirmed map[string]bool // the nodes that no server has checked yet
 	deadline    time.Time       // of the maximum hold time or the lease
-	lease       time.Duration
 	timer       *time.Timer
 	hold        *stopwatch
 	releasing   *stopwatch
@@ -136,24 +140,29 @@ func (g *Grant) Release() error { return g.ReleaseContext(context.Background()) 
 // ReleaseContext is like [Grant.Release], but stops waiting when ctx is done. The release then
 // continues in the background.
 func (g *Grant) ReleaseContext(ctx context.Context) error {
-	_, err := g.awaitRelease(ctx, g.releaseFunction)
+	_, err := g.awaitRelease(ctx, g.kind.release)
 	if err != nil && g.session.Err() != nil {
 		return nil
 	}
 	return err
 }
 
-func (g *Grant) awaitRelease(ctx context.Context, function string) (Map, error) {
-	r := g.startReleaseIn(scopeOf(ctx), function)
+func (g *Grant) awaitRelease(ctx context.Context, how ending) (Map, error) {
+	r := g.startReleaseIn(scopeOf(ctx), how)
 	ctx, cancel := g.outliving(ctx)
 	defer cancel()
 	result, err := g.session.client.await(ctx, r)
-	if Name(err) != "" && r.function == g.releaseFunction && r.fallback != nil {
-		if result, err = g.session.client.await(ctx, r.fallback); Name(err) == "guard_failed" {
-			return nil, nil // the grant has already ended
-		}
+	if Name(err) == "" || r.fallback == nil || r.ending.movesItem {
+		return result, err
 	}
-	return result, err
+	_, deletionErr := g.session.client.await(ctx, r.fallback)
+	switch {
+	case !isTransient(err): // the deletion must not hide a defect of the recipe
+		return nil, err
+	case Name(deletionErr) == "guard_failed": // the grant has already ended
+		return nil, nil
+	}
+	return nil, deletionErr
 }
 
 // ownContext is a key that marks the contexts that end with a grant.
@@ -171,18 +180,18 @@ func (g *Grant) outliving(ctx context.Context) (context.Context, context.CancelF
 	return context.Background(), func() {}
 }
 
-func (g *Grant) startRelease(function string) *request { return g.startReleaseIn(nil, function) }
+func (g *Grant) startRelease(how ending) *request { return g.startReleaseIn(nil, how) }
 
-func (g *Grant) startReleaseIn(caller *scope, function string) *request {
+func (g *Grant) startReleaseIn(caller *scope, how ending) *request {
 	c := g.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return g.releaseFor(caller, function)
+	return g.releaseFor(caller, how)
 }
 
 // releaseFor ends the grant locally before another client can acquire it. It requires the client's
 // mutex.
-func (g *Grant) releaseFor(caller *scope, function string) *request {
+func (g *Grant) releaseFor(caller *scope, how ending) *request {
 	if g.release != nil {
 		return g.release
 	}
@@ -192,24 +201,24 @@ func (g *Grant) releaseFor(caller *scope, function string) *request {
 	} else {
 		g.dismiss()
 	}
-	if wasHeld && function != "queue.done" { // any goroutine may finish an item
+	if wasHeld && !how.movesItem { // any goroutine may finish an item
 		g.overtakeBlocks(caller)
 	}
 	if g.end(nil); g.err != nil {
-		function = g.releaseFunction // the item of a lost claim is delivered again
+		how = g.kind.release // the item of a lost claim is delivered again
 	}
-	if function == "registry.leave" { // a repeated join has returned the same member
+	if g.kind.shared {
 		g.session.grantDeleted(grantKey{g.node, g.Token}, true)
 	}
-	args := releaseArgs(function, g.node, g.Token, g.paths, g.unused || Name(g.err) == "closed")
+	args := how.args(g.node, g.Token, g.listed, g.unused || Name(g.err) == "closed")
 	if g.failure != nil {
 		args["error"] = g.failure
 	}
-	g.release = g.session.cleanUp(function, args)
+	g.release = g.session.cleanUp(how, args)
 	if wasHeld {
 		g.release.then = g.released
 		if g.hold != nil {
-			g.releasing = g.session.client.measure(g.hold.ctx, MeasuredRequest, function, "")
+			g.releasing = g.session.client.measure(g.hold.ctx, MeasuredRequest, how.function, "")
 			g.releasing.Path = g.hold.Path
 		}
 	}
@@ -220,15 +229,10 @@ func (g *Grant) releaseFor(caller *scope, function string) *request {
 func (g *Grant) released(r *request) {
 	g.session.client.stopLater(g.releasing, MeasuredRequest, r.err)
 	g.releasing = nil
-	for _, outcome := range asMap(r.result["value"]) {
-		if outcome == false { // such as {released: false}
-			g.lose(g.deleted())
-		}
-	}
 	switch {
 	case Name(r.err) == "session_expired", Name(r.err) == "closed": // no server has confirmed the grant
 		g.lose(r.err)
-	case Name(r.err) == "guard_failed":
+	case Name(r.err) == "guard_failed", r.ending.showsLoss(r.result["value"]):
 		g.lose(g.deleted())
 	case r.fallback != nil:
 		r.fallback.then = g.released
@@ -279,7 +283,7 @@ func (g *Grant) deleted() error {
 func (g *Grant) checkDeadline() {
 	g.session.checkDeadline()
 	if g.timer != nil && !g.ended && time.Until(g.deadline) <= 0 {
-		if g.lease != 0 {
+		if g.kind.lease != 0 {
 			g.end(newError("no_node", "the lease of the claim %s has expired", g.Path))
 		} else {
 			g.end(newError("no_node", "the lock %s has reached its maximum hold time", g.Path))

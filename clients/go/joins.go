@@ -11,6 +11,14 @@ type joins struct {
 	kept   int64 // the token that a caller has received
 }
 
+// trackJoin applies to every call of registry.join, because releasing a late result like any other
+// grant could remove the member of a later call.
+func (r *request) trackJoin(args any) {
+	if r.function == "registry.join" {
+		r.member = r.path + "/members/" + asString(argumentsOf(args)["id"])
+	}
+}
+
 func (s *Session) beginJoin(r *request) {
 	if s.joins[r.member] == nil {
 		s.joins[r.member] = &joins{}
@@ -33,7 +41,7 @@ func (s *Session) endJoin(r *request, value Map, received bool) {
 	}
 	delete(s.joins, r.member)
 	if j.orphan != 0 && j.orphan != j.kept {
-		s.cleanUp("registry.leave", Map{"path": j.node, "token": j.orphan})
+		s.cleanUp(memberKind.release, Map{"path": j.node, "token": j.orphan})
 	}
 }
 

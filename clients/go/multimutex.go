@@ -21,12 +21,12 @@ func (c *Client) MultiMutex(paths ...string) *MultiMutex {
 
 // Lock waits for all locks. The context limits the wait, not the time for which they are held.
 func (m *MultiMutex) Lock(ctx context.Context, with ...Option) (*Grant, error) {
-	return m.client.grant(ctx, "lock.acquire_all", Map{"paths": m.paths}, with)
+	return m.client.waitFor(ctx, lockKind, "lock.acquire_all", Map{"paths": m.paths}, with)
 }
 
 // TryLock acquires all locks if that is possible without waiting, and otherwise none.
 func (m *MultiMutex) TryLock(ctx context.Context, with ...Option) (locks *Grant, ok bool, err error) {
-	return m.client.tryGrant(ctx, "lock.acquire_all", Map{"paths": m.paths}, with)
+	return m.client.try(ctx, lockKind, "lock.acquire_all", Map{"paths": m.paths}, with)
 }
 
 // Do waits for all locks, and then runs task under them as [Grant.Do] describes.

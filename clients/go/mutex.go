@@ -15,6 +15,8 @@ type Mutex struct {
 	path   string
 }
 
+var lockKind = grantKind{release: ending{function: "lock.release", onlyDeletes: true}, remaining: "lock.remaining"}
+
 // Holder describes the current holder of a lock.
 type Holder struct {
 	Session int64
@@ -32,12 +34,12 @@ func (c *Client) Lock(ctx context.Context, path string) (*Grant, error) {
 
 // Lock waits for the lock. The context limits the wait, not the time for which the lock is held.
 func (m *Mutex) Lock(ctx context.Context, with ...Option) (*Grant, error) {
-	return m.client.grant(ctx, "lock.acquire", Map{"path": m.path}, with)
+	return m.client.waitFor(ctx, lockKind, "lock.acquire", Map{"path": m.path}, with)
 }
 
 // TryLock acquires the lock if that is possible without waiting.
 func (m *Mutex) TryLock(ctx context.Context, with ...Option) (lock *Grant, ok bool, err error) {
-	return m.client.tryGrant(ctx, "lock.acquire", Map{"path": m.path}, with)
+	return m.client.try(ctx, lockKind, "lock.acquire", Map{"path": m.path}, with)
 }
 
 // Do waits for the lock, and then runs task under it as [Grant.Do] describes.

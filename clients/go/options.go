@@ -14,6 +14,7 @@ const (
 	argumentsKey = "(arguments)" // a Map that typed methods add to the recipe's arguments
 	waitKey      = "(wait)"      // a time.Duration
 	unguardedKey = "(unguarded)" // drops the guards of the context
+	releaseKey   = "(release)"   // the function that releases a grant
 	failureKey   = "(failure)"   // the error with which the method fails
 )
 
@@ -50,6 +51,10 @@ func TTL(ttl time.Duration) Option {
 // [ErrTimeout]. Unlike an expired context, a limit of 0 still acquires a free lock. If no server
 // responds, the call fails 500 ms after the limit. The maximum is one day.
 func Wait(limit time.Duration) Option { return With(waitKey, limit) }
+
+// ReleaseWith names the function that releases the grant of [Client.Acquire], in place of the declared
+// one. It is called with the grant's path and token, and its paths if it has several.
+func ReleaseWith(function string) Option { return With(releaseKey, function) }
 
 // Reentrant lets a session acquire a [Mutex] or an [RWMutex] that it already holds. Each
 // acquisition returns its own [Grant] with the same token. All goroutines of a client share its
@@ -153,6 +158,9 @@ func checkOption(name string, value any) error {
 	}
 	if limit, _ := value.(time.Duration); name == waitKey && limit > waitMax {
 		return newError("bad_option", "the Wait option must be at most one day: to wait without a limit, omit the option")
+	}
+	if name == releaseKey {
+		return newError("bad_option", "the ReleaseWith option applies only to acquisitions")
 	}
 	if name == argumentsKey {
 		for argument := range asMap(value) {

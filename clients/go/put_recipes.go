@@ -24,7 +24,7 @@ type recipeFile struct {
 // PutRecipes stores the recipes in the root of a directory in one transaction, waits for their data
 // migrations, and returns the names of those that have changed. Pass os.DirFS(path), or use fs.Sub
 // for an embed.FS. Tests and unchanged recipes are skipped, so a program can call it at every
-// start. A failed migration is undone and reported as [ErrRefused].
+// start. The files of an older release replace nothing. A failed migration is undone and reported as [ErrRefused].
 func (c *Client) PutRecipes(ctx context.Context, directory fs.FS) ([]string, error) {
 	recipes, err := readRecipes(directory)
 	if err != nil {
@@ -33,6 +33,12 @@ func (c *Client) PutRecipes(ctx context.Context, directory fs.FS) ([]string, err
 	stored, err := c.storeRecipes(ctx, recipes)
 	for attempt := 1; attempt < putAttempts && mayBeRace(err); attempt++ {
 		stored, err = c.storeRecipes(ctx, recipes)
+	}
+	if Code(err) == "replaced" {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.log(Logger.Warn, "recipes_kept", "cause", err.Error())
+		return nil, nil
 	}
 	if err == nil {
 		err = c.checkMigrations(ctx, recipes)
@@ -46,7 +52,7 @@ func (c *Client) PutRecipes(ctx context.Context, directory fs.FS) ([]string, err
 // mayBeRace reports whether another instance of the program may be storing the same files.
 func mayBeRace(err error) bool {
 	name := Name(err)
-	return name == "bad_version" || name == "node_exists" || name == "no_node" || name == "refused"
+	return name == "bad_version" || name == "node_exists" || name == "no_node" || name == "refused" && Code(err) != "replaced"
 }
 
 func readRecipes(directory fs.FS) (recipes []recipeFile, err error) {
@@ -54,17 +60,22 @@ func readRecipes(directory fs.FS) (recipes []recipeFile, err error) {
 	if err != nil {
 		return nil, withCause("bad_params", "the recipe directory cannot be read", err)
 	}
+	seen := map[string]bool{}
 	for _, entry := range entries {
-		file := entry.Name()
-		if strings.HasPrefix(file, ".") || !strings.HasSuffix(file, ".lua") || strings.HasSuffix(file, "_test.lua") {
+		file, lower := entry.Name(), strings.ToLower(entry.Name())
+		if strings.HasPrefix(file, ".") || !strings.HasSuffix(lower, ".lua") || strings.HasSuffix(lower, "_test.lua") {
 			continue
 		}
 		source, err := fs.ReadFile(directory, file)
 		if err != nil {
 			return nil, withCause("bad_params", "a recipe file cannot be read", err)
 		}
-		if !requiredBy(source)["tidelock"] {
-			recipes = append(recipes, recipeFile{name: strings.TrimSuffix(file, ".lua"), source: source})
+		name := file[:len(file)-len(".lua")]
+		if seen[name] {
+			return nil, newError("bad_params", "two files have the recipe name %s: rename or remove one", name)
+		}
+		if seen[name] = true; !requiredBy(source)["tidelock"] {
+			recipes = append(recipes, recipeFile{name: name, source: source})
 		}
 	}
 	if len(recipes) == 0 {

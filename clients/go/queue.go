@@ -3,6 +3,8 @@ package tidelock
 import (
 	"context"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -22,6 +24,26 @@ type Claim struct {
 
 	ID       string // of a tracked item; otherwise empty
 	Attempts int64  // the deliveries of a tracked item, including this one; otherwise 0
+}
+
+var claimDone = ending{function: "queue.done", outcome: "done", movesItem: true}
+
+func claimKind(with []Option) grantKind {
+	return grantKind{
+		release: ending{function: "queue.give_back", outcome: "returned", takesUnused: true},
+		lease:   asDuration(asMap(applyOptions(with)[argumentsKey])["lease"]), renew: (*Grant).extend,
+	}
+}
+
+// trackTake keeps a cancelled [Client.Call] of queue.take from losing the item that it has removed.
+func (r *request) trackTake() {
+	if r.function == "queue.take" {
+		r.putBack = func(taken Map) {
+			priority, _, _ := strings.Cut(asString(taken["item"]), "-")
+			number, _ := strconv.Atoi(priority)
+			r.session.cleanUp(ending{function: "queue.add", movesItem: true}, Map{"path": r.path, "value": taken["value"], "priority": number})
+		}
+	}
 }
 
 // Queue returns the queue at path. It sends no request.
@@ -47,20 +69,21 @@ func (q *Queue) AddOnce(ctx context.Context, id string, value []byte, with ...Op
 
 // Claim waits for the next item and claims it. It accepts [Wait], [Lease] and guards.
 func (q *Queue) Claim(ctx context.Context, with ...Option) (*Claim, error) {
-	g, value, err := q.client.waitFor(ctx, "queue.claim", Map{"path": q.path}, with)
-	return newClaim(g, value), err
+	g, err := q.client.waitFor(ctx, claimKind(with), "queue.claim", Map{"path": q.path}, with)
+	return newClaim(g), err
 }
 
 // TryClaim claims the next item if that is possible without waiting.
 func (q *Queue) TryClaim(ctx context.Context, with ...Option) (claim *Claim, ok bool, err error) {
-	g, value, err := q.client.acquire(ctx, "queue.claim", Map{"path": q.path, "try": true}, with)
-	return newClaim(g, value), g != nil, err
+	g, ok, err := q.client.try(ctx, claimKind(with), "queue.claim", Map{"path": q.path}, with)
+	return newClaim(g), ok, err
 }
 
-func newClaim(g *Grant, value Map) *Claim {
+func newClaim(g *Grant) *Claim {
 	if g == nil {
 		return nil
 	}
+	value := g.Result
 	return &Claim{g, asString(value["item"]), asBytes(value["value"]), asString(value["id"]), asInt(value["attempts"])}
 }
 
@@ -88,13 +111,13 @@ func (q *Queue) Take(ctx context.Context, with ...Option) ([]byte, error) {
 
 // take reports whether the item was removed or may have been removed.
 func (c *Claim) take(ctx context.Context) (bool, error) {
-	r := c.startRelease("queue.done")
+	r := c.startRelease(claimDone)
 	select {
 	case <-r.done:
 	case <-ctx.Done():
 		return true, nil // the removal continues in the background
 	}
-	if r.err == nil || r.function != "queue.done" {
+	if r.err == nil || r.function != claimDone.function {
 		return asMap(r.result["value"])["done"] == true, nil
 	}
 	if r.seq == 0 || r.fallback != nil { // the item stays in the queue
@@ -113,7 +136,7 @@ func (q *Queue) Len(ctx context.Context) (int64, error) {
 // before, in which case the item may be delivered again. If ctx is done first, the removal continues in
 // the background.
 func (c *Claim) Done(ctx context.Context) error {
-	result, err := c.awaitRelease(ctx, "queue.done")
+	result, err := c.awaitRelease(ctx, claimDone)
 	if cause := c.Err(); cause != nil {
 		return c.lost(cause)
 	}
@@ -136,7 +159,7 @@ func (c *Claim) Do(ctx context.Context, task func(context.Context, *Grant) error
 			c.noteFailure(err)
 			return err
 		}
-		c.startRelease("queue.done") // Grant.Do waits for it, also if ctx is done
+		c.startRelease(claimDone) // Grant.Do waits for it, also if ctx is done
 		return nil
 	})
 }
@@ -150,7 +173,7 @@ func (c *Claim) startGiveBackUnused() bool {
 		return false
 	}
 	c.unused = true
-	c.releaseFor(nil, c.releaseFunction)
+	c.releaseFor(nil, c.kind.release)
 	return true
 }
 
@@ -182,8 +205,8 @@ func (g *Grant) extend(ctx context.Context, with ...Option) error {
 	defer c.mu.Unlock()
 	if extended := result["extended"] == true; !extended && g.conversions == 0 {
 		g.end(g.deleted())
-	} else if extended && g.lease != 0 {
-		g.setDeadline(sent.Add(g.lease))
+	} else if extended && g.kind.lease != 0 {
+		g.setDeadline(sent.Add(g.kind.lease))
 	}
 	if !g.held() {
 		return g.lost(g.deleted())

@@ -6,7 +6,8 @@ import (
 )
 
 // Call runs a recipe function, such as "limiter.take", as one transaction and returns its result.
-// The function may wait until ctx is done or a [Wait] limit has passed.
+// The function may wait until ctx is done or a [Wait] limit has passed. Use [Client.Acquire] for a
+// function that gives a grant.
 func (c *Client) Call(ctx context.Context, function string, args any, with ...Option) (any, error) {
 	result, err := c.Write(ctx, "call", []any{function, args}, with...)
 	return result["value"], err
@@ -18,7 +19,7 @@ func (c *Client) Query(ctx context.Context, function string, args any) (any, err
 	return result["value"], err
 }
 
-// newCall prepares a call to a built-in recipe. Options such as Delay become arguments.
+// newCall prepares a call. Options such as Delay become arguments.
 func newCall(function string, args, options Map) (*request, error) {
 	for name, value := range asMap(options[argumentsKey]) {
 		args[name] = value

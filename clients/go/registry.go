@@ -40,6 +40,8 @@ type Membership struct {
 	published publication // used only by a Registration
 }
 
+var memberKind = grantKind{release: ending{function: "registry.leave", outcome: "left"}, shared: true}
+
 // Registry returns the registry at path. It sends no request.
 func (c *Client) Registry(path string) *Registry { return &Registry{c, c.FullPath(path)} }
 
@@ -47,9 +49,9 @@ func (c *Client) Registry(path string) *Registry { return &Registry{c, c.FullPat
 // session uses the ID. It accepts [TakeOver], [InState], [HealthTimeout] and guards.
 // [Registry.Register] also joins again after a loss.
 func (r *Registry) Join(ctx context.Context, id, data string, with ...Option) (*Membership, error) {
-	g, err := r.client.grant(ctx, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
+	g, err := r.client.waitFor(ctx, memberKind, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
 	if errors.Is(err, ErrTaken) && r.removeOwnMember(ctx, id) {
-		g, err = r.client.grant(ctx, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
+		g, err = r.client.waitFor(ctx, memberKind, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
 	}
 	if err != nil {
 		return nil, err

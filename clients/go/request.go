@@ -14,13 +14,14 @@ const waitSlack = 500 * time.Millisecond
 // request is a request from its encoding to its final response, which the caller may not wait for.
 type request struct {
 	method   string
-	function string // of a call or a query
-	path     string // the first path in the arguments
-	lockPath string // of an acquisition; an upgrade or a downgrade has a grant's node in path
-	laneName string // set if the call may wait in a built-in recipe's queue
-	member   string // the node of a registry.join
-	adopts   bool   // the caller turns the result into a Grant
-	replaces *Grant // the read lock of an upgrade
+	function string     // of a call or a query
+	path     string     // the first path in the arguments
+	lockPath string     // of an acquisition; an upgrade or a downgrade has a grant's node in path
+	laneName string     // set if the call may wait in a recipe's queue
+	member   string     // the node of a registry.join
+	kind     *grantKind // set if the caller turns the result into a Grant
+	putBack  func(Map)  // undoes a late result that is no grant
+	replaces *Grant     // the read lock of an upgrade
 
 	// The caller's goroutine encodes the parameters, so an invalid value fails only its own request.
 	args, options, guard  []byte
@@ -60,7 +61,8 @@ type request struct {
 	rejectedAt     time.Time // the first busy or disk_full of a series
 	lastRejectedAt time.Time
 
-	cleanupArgs Map      // of a call that gives something back
+	ending      ending   // of a call that gives something back
+	cleanupArgs Map      // of that call
 	fallback    *request // replaces that call after a rejection
 
 	done      chan struct{} // closed once result and err are set, which can precede finished
@@ -189,12 +191,8 @@ func newWrite(method string, args []any, options Map) (*request, error) {
 	}
 	r.isWrite = true
 	if method == "call" {
-		named := argumentsOf(args[1])
-		r.insistent = strings.HasSuffix(r.function, ".release") || strings.HasSuffix(r.function, ".resign")
-		r.laneName = laneOf(r.function, named)
-		if r.function == "registry.join" {
-			r.member = r.path + "/members/" + asString(named["id"])
-		}
+		r.trackJoin(args[1])
+		r.trackTake()
 	}
 	return r, nil
 }
@@ -363,7 +361,7 @@ func (c *Client) finish(r *request, result Map, err error) {
 	if abandoned && err == nil {
 		r.session.undo(r, asMap(result["value"]))
 	}
-	if r.member != "" && (err != nil || abandoned || !r.adopts) {
+	if r.member != "" && (err != nil || abandoned || r.kind == nil) {
 		r.session.endJoin(r, asMap(result["value"]), !abandoned)
 	}
 	if r.then != nil {

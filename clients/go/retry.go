@@ -105,10 +105,12 @@ func (r *request) shouldAbandon(failure *Error) bool {
 	switch {
 	case r.abandoned != nil, !r.canAbandon():
 		return false
+	case failure.Name == "busy" && r.cleanupArgs != nil && !r.ending.movesItem: // a release must run
+		return false
 	case !isTemporary(failure), r.withdrawn, isNear(r.deadline), r.hasWait && isNear(r.waitUntil):
 		return true
 	}
-	return r.retriedTooLong(failure, time.Now()) && r.function != "election.campaign"
+	return r.retriedTooLong(failure, time.Now()) && (r.kind == nil || !r.kind.patient)
 }
 
 func isNear(deadline time.Time) bool {

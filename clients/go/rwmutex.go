@@ -11,27 +11,29 @@ type RWMutex struct {
 	path   string
 }
 
+var rwlockKind = grantKind{release: ending{function: "rwlock.release", onlyDeletes: true}}
+
 // RWMutex returns the read-write lock at path. It sends no request.
 func (c *Client) RWMutex(path string) *RWMutex { return &RWMutex{c, c.FullPath(path)} }
 
 // RLock waits for shared access.
 func (m *RWMutex) RLock(ctx context.Context, with ...Option) (*Grant, error) {
-	return m.client.grant(ctx, "rwlock.read", Map{"path": m.path}, with)
+	return m.client.waitFor(ctx, rwlockKind, "rwlock.read", Map{"path": m.path}, with)
 }
 
 // TryRLock acquires shared access if that is possible without waiting.
 func (m *RWMutex) TryRLock(ctx context.Context, with ...Option) (lock *Grant, ok bool, err error) {
-	return m.client.tryGrant(ctx, "rwlock.read", Map{"path": m.path}, with)
+	return m.client.try(ctx, rwlockKind, "rwlock.read", Map{"path": m.path}, with)
 }
 
 // Lock waits for exclusive access.
 func (m *RWMutex) Lock(ctx context.Context, with ...Option) (*Grant, error) {
-	return m.client.grant(ctx, "rwlock.write", Map{"path": m.path}, with)
+	return m.client.waitFor(ctx, rwlockKind, "rwlock.write", Map{"path": m.path}, with)
 }
 
 // TryLock acquires exclusive access if that is possible without waiting.
 func (m *RWMutex) TryLock(ctx context.Context, with ...Option) (lock *Grant, ok bool, err error) {
-	return m.client.tryGrant(ctx, "rwlock.write", Map{"path": m.path}, with)
+	return m.client.try(ctx, rwlockKind, "rwlock.write", Map{"path": m.path}, with)
 }
 
 // Upgrade waits until the other readers have left, and replaces a read lock with the write lock. If
@@ -48,7 +50,7 @@ func (m *RWMutex) Upgrade(ctx context.Context, read *Grant, with ...Option) (wri
 	}
 	watch := m.client.measure(ctx, MeasuredWait, r.function, m.path)
 	defer func() { watch.stopWait(write, err) }()
-	r.replaces, r.lockPath = read, m.path
+	r.kind, r.replaces, r.lockPath = &rwlockKind, read, m.path
 	r.then = func(r *request) {
 		if r.err != nil {
 			read.endConversion()
@@ -62,7 +64,7 @@ func (m *RWMutex) Upgrade(ctx context.Context, read *Grant, with ...Option) (wri
 	}
 	adoption, cancel := read.outliving(ctx)
 	defer cancel()
-	if write, err = r.adoptGrant(adoption, began, 0); err == nil {
+	if write, err = r.adoptGrant(adoption, began); err == nil {
 		write.succeed(read, scopeOf(ctx))
 	}
 	read.replaced() // after an error, it is already lost
@@ -95,9 +97,10 @@ func (m *RWMutex) Downgrade(ctx context.Context, write *Grant) (*Grant, error) {
 	acquisition, cancel := write.outliving(ctx)
 	defer cancel()
 	write.replaced()
-	read, _, err := m.client.acquireAt(acquisition, r, m.path, 0)
+	r.kind = &rwlockKind
+	read, err := m.client.acquireAt(acquisition, r, m.path)
 	if read == nil {
-		write.startRelease(write.releaseFunction)
+		write.startRelease(write.kind.release)
 		return nil, err
 	}
 	read.succeed(write, scopeOf(ctx))

@@ -113,7 +113,7 @@ func (s *scope) checkEnded(ctx context.Context) error {
 
 // isBare reports whether a write has neither a guard nor the opt-out, and is no acquisition.
 func (r *request) isBare() bool {
-	return len(r.guard) == 0 && !r.unguarded && !r.adopts && r.replaces == nil
+	return len(r.guard) == 0 && !r.unguarded && r.kind == nil
 }
 
 func (g *Grant) unreleasedError() error {

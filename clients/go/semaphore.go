@@ -9,6 +9,8 @@ type Semaphore struct {
 	limit  int64
 }
 
+var semaphoreKind = grantKind{release: ending{function: "semaphore.release", onlyDeletes: true}}
+
 // Semaphore returns the semaphore at path, which has limit permits. It sends no request. If the
 // semaphore exists with a different limit, acquisitions fail with [ErrConflict]. A limit of 0 uses
 // whichever limit the existing semaphore has.
@@ -26,12 +28,12 @@ func (s *Semaphore) args(weight int64) Map {
 
 // Acquire waits for weight permits.
 func (s *Semaphore) Acquire(ctx context.Context, weight int64, with ...Option) (*Grant, error) {
-	return s.client.grant(ctx, "semaphore.acquire", s.args(weight), with)
+	return s.client.waitFor(ctx, semaphoreKind, "semaphore.acquire", s.args(weight), with)
 }
 
 // TryAcquire acquires weight permits if that is possible without waiting.
 func (s *Semaphore) TryAcquire(ctx context.Context, weight int64, with ...Option) (permits *Grant, ok bool, err error) {
-	return s.client.tryGrant(ctx, "semaphore.acquire", s.args(weight), with)
+	return s.client.try(ctx, semaphoreKind, "semaphore.acquire", s.args(weight), with)
 }
 
 // Resize changes the limit for all clients. Holders keep their permits. Clients of a semaphore that

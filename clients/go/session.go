@@ -178,7 +178,7 @@ func (s *Session) end(err error) {
 		}
 	}
 	for _, g := range s.heldGrants() {
-		if c.awaitsReleases && len(g.blocks) == 0 {
+		if c.awaitsReleases && !g.kind.managed && len(g.blocks) == 0 {
 			c.unreleased = append(c.unreleased, g)
 		}
 		g.end(err)
@@ -224,7 +224,7 @@ func (s *Session) stopWork() {
 		}
 	}
 	for _, r := range requests(&s.open) {
-		if releaseFunctions[r.function] != "" && !r.delivered {
+		if r.kind != nil && !r.delivered {
 			r.withdrawn = true
 			r.deliver(nil, c.closed)
 			c.sendCancel(r)
@@ -240,11 +240,11 @@ func (s *Session) close(ctx context.Context) {
 	c := s.client
 	returns, cancel := context.WithTimeout(ctx, cleanupTimeout/2)
 	defer cancel()
-	for s.live() && s.returnsClaim() && c.changed.wait(returns, &c.mu) == nil {
+	for s.live() && s.hasPending((*request).givesBack) && c.changed.wait(returns, &c.mu) == nil {
 	}
 	for s.opening && c.changed.wait(ctx, &c.mu) == nil {
 	}
-	for s.live() && s.movesQueueItem() && c.changed.wait(ctx, &c.mu) == nil {
+	for s.live() && s.hasPending((*request).movesItem) && c.changed.wait(ctx, &c.mu) == nil {
 	}
 	if s.live() {
 		r := newUpkeep("session.close", s.id)

@@ -18,7 +18,7 @@ type Status struct {
 
 // LoopStatus is the state of a background task that has not ended.
 type LoopStatus struct {
-	Kind  string // "leader", "worker", "registration", "follower" or "mirror"
+	Kind  string // "leader", "worker", "partitions", "registration", "follower" or "mirror"
 	Path  string
 	State string // "waiting", "active" or "retrying"
 	Err   error  // the last failure; nil once the loop is active again

@@ -18,7 +18,7 @@ func (c *Client) withdraw(r *request, cause error) {
 	}
 	r.withdrawn = true
 	c.sendCancel(r)
-	if r.function == "queue.take" || r.function == "rwlock.upgrade" {
+	if r.putBack != nil || r.replaces != nil {
 		c.settle(r, cause)
 	}
 }

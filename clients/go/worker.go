@@ -120,12 +120,12 @@ func (w *worker) count(started int) {
 
 // attempt returns an error only if Claim.Do has to give the item back.
 func (w *worker) attempt(ctx context.Context, claim *Claim) error {
-	if claim.lease != 0 {
+	if claim.kind.lease != 0 {
 		running, returned := context.WithCancel(context.Background())
 		defer returned()
 		go claim.keepLease(running)
 	}
-	failure := w.call(ctx, claim)
+	failure := recovering(func() error { return w.handle(ctx, claim) })
 	if failure == nil || !claim.Held() {
 		return failure
 	}
@@ -139,13 +139,14 @@ func (w *worker) attempt(ctx context.Context, claim *Claim) error {
 	return nil
 }
 
-func (w *worker) call(ctx context.Context, claim *Claim) (err error) {
+// recovering turns a panic of the application's code into an error.
+func recovering(task func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("panic: %v", cause)
 		}
 	}()
-	return w.handle(ctx, claim)
+	return task()
 }
 
 func (w *worker) delayAfter(attempts int64) time.Duration {
@@ -158,7 +159,7 @@ func (w *worker) delayAfter(attempts int64) time.Duration {
 
 // keepLease extends the lease until ctx is done. If the extensions fail, the lease reports the loss.
 func (c *Claim) keepLease(ctx context.Context) {
-	for sleep(ctx, c.lease/3) {
+	for sleep(ctx, c.kind.lease/3) {
 		if c.Held() {
 			_ = c.extend(c.ctx)
 		} else if Name(c.Err()) == "closed" { // the servers keep the claim while its handler runs

@@ -98,3 +98,10 @@ func work(ctx context.Context, queue *tidelock.Queue, options tidelock.Map) erro
 		return body(ctx, c, id, claim.Grant)
 	}, with...)
 }
+
+func partitions(ctx context.Context, c *tidelock.Client, path string, options tidelock.Map) error {
+	return c.RunPartitions(ctx, path, int(options["count"].(int64)), func(ctx context.Context, p *tidelock.Partition) error {
+		grants.Store("partition-"+strconv.Itoa(p.Number), held{Grant: p.Grant})
+		return body(ctx, c, int64(p.Number), p.Grant)
+	})
+}

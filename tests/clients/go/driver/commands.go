@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,6 +77,10 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 		return inside(ctx, args[0], text(args[1]), args[2:])
 	case "work":
 		return nil, work(ctx, c.Queue(path), args[1].(tidelock.Map))
+	case "partitions":
+		return nil, partitions(ctx, c, path, args[1].(tidelock.Map))
+	case "field":
+		return grantAt(path).Result[text(args[1])], nil
 	case "close":
 		if path != "" {
 			<-grantAt(path).Context().Done()
@@ -209,6 +214,9 @@ func acquire(ctx context.Context, c *tidelock.Client, kind, path string, options
 	if options["try"] == true {
 		method = try
 	}
+	if strings.Contains(kind, ".") {
+		method = declared
+	}
 	grant, err := method(ctx, c, kind, path, options, with)
 	if grant.claim != nil {
 		grant.Grant = grant.claim.Grant
@@ -224,6 +232,19 @@ func acquire(ctx context.Context, c *tidelock.Client, kind, path string, options
 		return []any{grant.Path, grant.Token, grant.claim.Value}, nil
 	}
 	return []any{grant.Path, grant.Token}, nil
+}
+
+func declared(ctx context.Context, c *tidelock.Client, function, _ string, options tidelock.Map, with []tidelock.Option) (h held, err error) {
+	if release := text(options["release"]); release != "" {
+		with = append(with, tidelock.ReleaseWith(release))
+	}
+	args, _ := options["args"].(tidelock.Map)
+	if options["try"] == true {
+		h.Grant, _, err = c.TryAcquire(ctx, function, args, with...)
+	} else {
+		h.Grant, err = c.Acquire(ctx, function, args, with...)
+	}
+	return h, err
 }
 
 func multiMutex(c *tidelock.Client, options tidelock.Map) *tidelock.MultiMutex {

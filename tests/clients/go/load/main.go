@@ -24,7 +24,7 @@ type workload struct {
 	operation     func(first int) error
 }
 
-func workloads(ctx context.Context, client *tidelock.Client) map[string]workload {
+func workloads(ctx context.Context, client *tidelock.Client, with ...tidelock.Option) map[string]workload {
 	value := make([]byte, 100)
 	var paths [keys]string
 	for i := range paths {
@@ -32,7 +32,7 @@ func workloads(ctx context.Context, client *tidelock.Client) map[string]workload
 	}
 	return map[string]workload{
 		"set": {depth, 1, func(i int) error {
-			_, err := client.Set(ctx, paths[i], value)
+			_, err := client.Set(ctx, paths[i], value, with...)
 			return err
 		}},
 		"get": {depth, 1, func(i int) error {
@@ -73,6 +73,22 @@ func (w workload) run(duration time.Duration) int64 {
 	return total.Load()
 }
 
+// guarded runs the workload "set" under a lock, which guards it through an option or through the context.
+func guarded(ctx context.Context, client *tidelock.Client, explicit bool, duration time.Duration) (count int64) {
+	err := client.Mutex("/bench/guard").Do(ctx, func(inside context.Context, lock *tidelock.Grant) error {
+		if explicit {
+			count = workloads(ctx, client, lock.Guard())["set"].run(duration)
+		} else {
+			count = workloads(inside, client)["set"].run(duration)
+		}
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	return count
+}
+
 func main() {
 	ctx := context.Background()
 	client, err := tidelock.Connect(ctx, tidelock.Options{})
@@ -87,8 +103,13 @@ func main() {
 		if _, err := fmt.Scanln(&api, &seconds); err != nil {
 			return
 		}
-		began := time.Now()
-		count := known[api].run(time.Duration(seconds * float64(time.Second)))
+		var count int64
+		began, duration := time.Now(), time.Duration(seconds*float64(time.Second))
+		if api == "set_explicit" || api == "set_implicit" {
+			count = guarded(ctx, client, api == "set_explicit", duration)
+		} else {
+			count = known[api].run(duration)
+		}
 		fmt.Println(count, time.Since(began).Seconds())
 	}
 }
