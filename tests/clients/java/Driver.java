@@ -222,6 +222,17 @@ public final class Driver {
         }
     }
 
+    private void partitions(Tidelock c, String path, Map<String, Object> options) {
+        try (var loop = c.runPartitions(path, ((Long) options.get("count")).intValue(), partition -> {
+            grants.put("partition-" + partition.number(), partition);
+            body(c, (long) partition.number(), partition);
+        }).onError(failure -> { })) {
+            loop.await();
+        } catch (InterruptedException cancelled) {
+            return;
+        }
+    }
+
     private void loop(Tidelock c, Object id, String path) {
         var loop = c.whileLeading(path, "", term -> {
             grants.put(path, term);
@@ -257,6 +268,7 @@ public final class Driver {
             case "block" -> block(c, args.get(0), grants.get(args.get(1)));
             case "loop" -> loop(c, args.get(0), (String) args.get(1));
             case "work" -> work(c, (String) args.get(0), map(args.get(1)));
+            case "partitions" -> partitions(c, (String) args.get(0), map(args.get(1)));
             case "inside" -> {
                 return inside(args.get(0), (String) args.get(1), args.subList(2, args.size()));
             }
@@ -303,6 +315,7 @@ public final class Driver {
             case "lock" -> keep(path, c.lock(path, ms(second)));
             case "lead" -> keep(path, c.lead(path, (String) second, ms(third)));
             case "held" -> grants.get(path).held();
+            case "field" -> grants.get(path).result().get(second);
             case "lost" -> awaitLoss(grants.get(path), (Long) second);
             case "next" -> streams.get(path).source().next(ms(second));
             case "item" -> List.of(claim(path).id().orElseThrow(), claim(path).attempts());
@@ -409,7 +422,8 @@ public final class Driver {
             return keep(key, c.registry(path).join((String) options.get("id"), (String) options.get("data"),
                     ms(options.get("health_timeout_ms"))));
         }
-        Acquirable<?> source = sourceOf(c, kind, path, options);
+        Acquirable<?> source = !kind.contains(".") ? sourceOf(c, kind, path, options)
+                : c.acquirable(kind, map(options.getOrDefault("args", Map.of())), (String) options.get("release"));
         if (Boolean.TRUE.equals(options.get("try"))) {
             return source.tryAcquire().map(grant -> keep(key, grant)).orElse(null);
         }

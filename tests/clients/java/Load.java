@@ -1,6 +1,7 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -45,6 +46,8 @@ public final class Load {
                 running = true;
                 var counts = switch (words.get(0)) {
                     case "set" -> pipelined(path -> async.set(path, value));
+                    case "set_explicit" -> List.of(guarded(true, value));
+                    case "set_implicit" -> List.of(guarded(false, value));
                     case "get" -> pipelined(async::get);
                     case "lock" -> locking(paths, Load::tidelockLock);
                     default -> locking(paths, Load::curatorLock);
@@ -113,6 +116,29 @@ public final class Load {
             new Thread(task).start();
         }
         return counts;
+    }
+
+    /** Pipelines sets under a lock from one thread, because a grant guards only its own thread's writes. */
+    private static FutureTask<Long> guarded(boolean isExplicit, byte[] value) {
+        var task = new FutureTask<>(() -> {
+            var async = client(0).async();
+            var mutex = client(0).mutex("/bench/guard");
+            try (var lock = isExplicit ? mutex.acquireAsync().join() : mutex.acquire()) {
+                var pending = new ArrayDeque<CompletableFuture<?>>();
+                long count = 0;
+                for (; running; count++) {
+                    String path = PATHS[(int) (count % KEYS)];
+                    pending.add(isExplicit ? async.set(path, value, lock.guard()) : async.set(path, value));
+                    if (pending.size() == DEPTH) {
+                        pending.remove().join();
+                    }
+                }
+                pending.forEach(CompletableFuture::join);
+                return count;
+            }
+        });
+        new Thread(task).start();
+        return task;
     }
 
     /** Like `tidelock bench`, starts the next operation when one completes. */

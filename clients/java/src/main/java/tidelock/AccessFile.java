@@ -2,7 +2,7 @@ package tidelock;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -22,6 +22,8 @@ import java.util.stream.Collectors;
 /** The settings, certificates and private key of access files and PEM files. Errors never quote their content. */
 final class AccessFile {
     private static final int BYTES_MAX = 16 << 20;
+    private static final String NOT_TEXT =
+            "the file is not UTF-8 text: save UTF-16 as UTF-8, and convert DER, PKCS#7 or PKCS#12 to PEM with openssl";
     private static final Pattern BLOCK =
             Pattern.compile("-----BEGIN ([A-Z0-9 #]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
     private static final List<String> SETTINGS = List.of("cluster", "servers", "key");
@@ -50,16 +52,22 @@ final class AccessFile {
                     "access() and TIDELOCK_ACCESS take a path: pass the text of an access file to credentials()");
         }
         name = file;
-        parse(decode(load(file)));
+        parse(load(file));
     }
 
     /** Adds the content of a file that the application has in memory. */
     void readCredentials(String text) {
         name = "credentials()";
-        parse(decode(text.getBytes(StandardCharsets.UTF_8)));
+        parse(text);
     }
 
-    private void parse(String text) {
+    private void parse(String content) {
+        if (content.indexOf(0) >= 0) {
+            throw invalid(NOT_TEXT);
+        }
+        // A certificate in a comment must not be trusted.
+        String text = content.replace("\ufeff", "").replace('\u00a0', ' ').lines().map(String::strip)
+                .filter(line -> !line.startsWith("#") && !line.startsWith(";")).collect(Collectors.joining("\n"));
         var blocks = BLOCK.matcher(text);
         while (blocks.find()) {
             readBlock(blocks.group(1), blocks.group(2));
@@ -118,7 +126,7 @@ final class AccessFile {
         return TidelockException.of("config", name + ": " + problem);
     }
 
-    private byte[] load(String file) {
+    private String load(String file) {
         try {
             var path = Path.of(file);
             if (!Files.isRegularFile(path)) { // opening a pipe could block
@@ -130,29 +138,12 @@ final class AccessFile {
                 throw invalid("the file is larger than 16 MiB, which is too large for an access file or a PEM file: "
                         + "check the path");
             }
-            return Files.readAllBytes(path);
+            return Files.readString(path);
+        } catch (CharacterCodingException e) {
+            throw invalid(NOT_TEXT);
         } catch (IOException | InvalidPathException e) {
             throw invalid("the file cannot be read: " + e);
         }
-    }
-
-    private String decode(byte[] bytes) {
-        if (bytes.length >= 2) {
-            int first = bytes[0] & 0xff;
-            int second = bytes[1] & 0xff;
-            if (first >= 0xfe && second >= 0xfe || (first == 0) != (second == 0)) {
-                throw invalid("the file is encoded as UTF-16: save it as UTF-8");
-            }
-            if (first == 0x30 && second >= 0x80 && second <= 0x84) {
-                throw invalid("the file is in a binary format, but must be PEM. Convert it with "
-                        + "`openssl x509 -inform der` (for DER), `openssl pkcs7 -print_certs` (for PKCS#7) or "
-                        + "`openssl pkcs12 -nodes` (for PKCS#12)");
-            }
-        }
-        // A certificate in a comment must not be trusted.
-        return new String(bytes, StandardCharsets.UTF_8).replace("\ufeff", "").replace('\u00a0', ' ').lines()
-                .map(String::strip).filter(line -> !line.startsWith("#") && !line.startsWith(";"))
-                .collect(Collectors.joining("\n"));
     }
 
     private void readBlock(String label, String body) {

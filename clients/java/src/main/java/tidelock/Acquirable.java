@@ -9,8 +9,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Something that clients acquire in the order of their requests. The object is immutable and holds nothing itself;
- * each acquisition returns its own grant. An acquisition that times out or is cancelled leaves nothing behind.
+ * A source of grants, such as a lock. The object is immutable and holds nothing itself; each acquisition returns its
+ * own grant. An acquisition that times out or is cancelled leaves nothing behind.
  *
  * @param <G> the kind of grant
  */
@@ -22,20 +22,27 @@ public class Acquirable<G extends Tidelock.Grant> {
     final Map<String, Object> args;
     /** The path for telemetry. A downgrade has the node of a grant in its arguments. */
     private final String lockPath;
+    private final GrantKind kind;
     private final String function;
-    private final Function<Request.Reply, G> wrap;
+    private final Function<Hold, G> wrap;
 
-    Acquirable(Calls calls, String function, Map<String, Object> args, Function<Request.Reply, G> wrap) {
-        this(calls, function, args, wrap, args.get("paths") instanceof List<?> paths && !paths.isEmpty()
+    Acquirable(Calls calls, GrantKind kind, String function, Map<String, Object> args, Function<Hold, G> wrap) {
+        this(calls, kind, function, args, wrap, args.get("paths") instanceof List<?> paths && !paths.isEmpty()
                 ? paths.get(0) : args.get("path"));
     }
 
-    Acquirable(Calls calls, String function, Map<String, Object> args, Function<Request.Reply, G> wrap, Object path) {
-        this.lockPath = (String) path;
+    Acquirable(Calls calls, GrantKind kind, String function, Map<String, Object> args, Function<Hold, G> wrap,
+            Object path) {
+        this.lockPath = path == null ? null : path.toString();
         this.calls = calls;
+        this.kind = kind;
         this.function = function;
         this.args = args;
         this.wrap = wrap;
+    }
+
+    static Acquirable<Tidelock.Grant> plain(Calls calls, GrantKind kind, String function, Map<String, Object> args) {
+        return new Acquirable<>(calls, kind, function, args, hold -> new Tidelock.Grant(calls, hold));
     }
 
     /**
@@ -56,7 +63,7 @@ public class Acquirable<G extends Tidelock.Grant> {
      */
     public final G acquire(Duration wait) {
         scope().check();
-        return worked(run(calls, request(args, wait)));
+        return worked(required(run(calls, request(args, wait))));
     }
 
     /** {@return the grant, or nothing if the caller would have to wait for it} */
@@ -71,12 +78,12 @@ public class Acquirable<G extends Tidelock.Grant> {
      * until {@link Tidelock.Grant#call}.
      */
     public final CompletableFuture<G> acquireAsync() {
-        return start(args, grant -> grant, scope()::check);
+        return start(args, this::required, scope()::check);
     }
 
     /** For a downgrade, which continues although another grant of the thread was lost. */
     final CompletableFuture<G> acquireUnchecked() {
-        return start(args, grant -> grant, () -> { });
+        return start(args, this::required, () -> { });
     }
 
     private Scope scope() {
@@ -89,7 +96,15 @@ public class Acquirable<G extends Tidelock.Grant> {
 
     /** Waits without a limit, in a new session if the previous one has expired. */
     final G acquireInAnySession() {
-        return run(new Calls(calls.engine(), Calls.FOREVER, false, true, calls.prefix()), request(args, null));
+        var patient = new Calls(calls.engine(), Calls.FOREVER, false, true, calls.prefix());
+        return required(run(patient, request(args, null)));
+    }
+
+    private G required(G grant) {
+        if (grant == null) {
+            throw TidelockException.of("timeout", "the recipe function " + function + " returned without a grant");
+        }
+        return grant;
     }
 
     /** Returns null after an unsuccessful try. */
@@ -100,7 +115,7 @@ public class Acquirable<G extends Tidelock.Grant> {
             G grant = grant(through.run(request), sent, wait);
             wait.stopWait(grant != null, null);
             return grant;
-        } catch (TidelockException e) {
+        } catch (RuntimeException e) {
             wait.stopWait(false, e);
             throw e;
         }
@@ -123,9 +138,9 @@ public class Acquirable<G extends Tidelock.Grant> {
         return calls.engine().meter.start(function, lockPath);
     }
 
-    /** Closing the client waits for a thread that has acquired a grant. A membership protects no work. */
+    /** Closing the client waits for a thread that has acquired a grant. */
     final G worked(G grant) {
-        if (!(grant instanceof ServiceRegistry.Membership)) {
+        if (!kind.is(GrantKind.Trait.SHARED)) {
             grant.hold.addWorker();
         }
         scope().enter(grant, false);
@@ -133,9 +148,7 @@ public class Acquirable<G extends Tidelock.Grant> {
     }
 
     private Request request(Map<String, Object> arguments, Duration wait) {
-        var request = Request.call(function, arguments, Calls.waiting(wait));
-        request.acquires = true;
-        return request;
+        return Request.call(function, arguments, Calls.waiting(wait)).acquiring(kind);
     }
 
     private static long remainingNanos(Object result) {
@@ -151,22 +164,27 @@ public class Acquirable<G extends Tidelock.Grant> {
         var limited = new Calls(calls.engine(), Math.min(remaining, calls.timeoutNanos()), true);
         if (now - sent <= remaining / HOLD_REFRESH_SHARE) {
             calls.engine().holds.limit(grant.hold, sent + remaining);
-        } else if (grant instanceof WorkQueue.Claim claim) {
-            claim.extend();
+        } else if (grant.leaseNanos() > 0) {
+            grant.renew();
         } else {
-            Object current = limited.upkeep("lock.remaining", grant.hold.releaseArgs, Map.of());
+            Object current = limited.upkeep(kind.remaining() != null ? kind.remaining() : function + "._remaining",
+                    Map.of("path", grant.hold.path, "token", grant.token), Map.of());
             calls.engine().holds.limit(grant.hold, now + remainingNanos(current));
         }
     }
 
     private G grant(Request.Reply reply, long sent, Meter.Stopwatch wait) {
-        if (reply.hold() == null) {
+        if (reply.value() == null) {
             return null;
         }
-        G grant = wrap.apply(reply);
+        if (reply.hold() == null) {
+            throw Values.rejected(function + " has run, but its result is not a grant: declare `grant = {}` in the "
+                    + "function's `about` entry, or return {path, token} and pass a release function to acquirable");
+        }
         try {
-            if (args.get("lease") instanceof Long lease) {
-                limit(grant, TimeUnit.MILLISECONDS.toNanos(lease), sent);
+            G grant = wrap.apply(reply.hold());
+            if (grant.leaseNanos() > 0) {
+                limit(grant, grant.leaseNanos(), sent);
             } else if (Values.map(reply.value()).get("remaining") != null) {
                 limit(grant, remainingNanos(reply.value()), sent);
             }
@@ -176,8 +194,8 @@ public class Acquirable<G extends Tidelock.Grant> {
             }
             throw calls.engine().stopping ? Engine.closed()
                     : grant.error() instanceof TidelockException.SessionExpired e ? e.copy() : grant.lossError();
-        } catch (TidelockException e) {
-            calls.engine().holds.release(grant.hold, grant.hold.releaseFunction, true);
+        } catch (RuntimeException e) {
+            calls.engine().holds.release(reply.hold(), reply.hold().release, true);
             throw e;
         }
     }

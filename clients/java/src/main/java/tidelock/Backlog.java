@@ -18,7 +18,7 @@ final class Backlog {
     private static final int IN_FLIGHT_BYTES_MAX = 4 << 20;
     /** A server allows 4,096 waiting calls per session. The rest is left for calls on other paths. */
     private static final int WAITING_CALLS_MAX = 4000;
-    /** Above this number, even the first call of a built-in recipe on a path is deferred. */
+    /** Above this number, even the first acquisition on a path is deferred. */
     private static final int LINES_ACTIVE_MAX = 4080;
 
     private final Set<Request> queue = new LinkedHashSet<>();
@@ -79,7 +79,7 @@ final class Backlog {
                 return request;
             }
             Line line = lines.computeIfAbsent(lineOf(request), key -> new Line());
-            if (line.active == 0 && waitingCalls >= LINES_ACTIVE_MAX && Recipes.waits(request.function)) {
+            if (line.active == 0 && waitingCalls >= LINES_ACTIVE_MAX && request.waits) {
                 starved.add(line);
             } else if (!isFull(line)) {
                 line.active++;
@@ -101,7 +101,7 @@ final class Backlog {
      */
     Request blocker() {
         Request first = queue.isEmpty() ? null : queue.iterator().next();
-        Line line = first == null || !first.mayWait || Recipes.waits(first.function) ? null : lines.get(lineOf(first));
+        Line line = first == null || !first.mayWait || first.waits ? null : lines.get(lineOf(first));
         Request oldest = isFull(line) && line.deferred.isEmpty() && !line.sent.isEmpty()
                 ? line.sent.iterator().next() : null;
         return oldest == null || oldest.wasOvertaken() ? null : oldest;

@@ -56,7 +56,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
 
     private long limitOf(Request request) {
         boolean isExempt = request.mayWait && !limitsWaiting;
-        request.isLimitProvisional = isExempt && request.waitMs == 0 && !Recipes.waits(request.function);
+        request.isLimitProvisional = isExempt && request.waitMs == 0 && !request.waits;
         long limit = isExempt && !request.isLimitProvisional ? FOREVER : timeoutNanos;
         request.hasTimeLimit = limit < FOREVER || request.waitMs > 0;
         return request.waitMs == 0 ? limit : Math.min(limit, nanos(Duration.ofMillis(request.waitMs)) + GRACE_NANOS);
@@ -141,7 +141,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
                 if (error != null) {
                     future.completeExceptionally(request.explain(error));
                 } else if (!future.complete(convert.apply(reply))) {
-                    engine.holds.undo(request, reply);
+                    engine.cleanups.undo(request, reply);
                 }
             } catch (RuntimeException e) {
                 future.completeExceptionally(e);
@@ -167,14 +167,15 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
         return request;
     }
 
-    /** Calls a built-in recipe as one of the application's writes. The arguments have complete paths. */
+    /** Calls a function that never waits, as one of the application's writes. The arguments have complete paths. */
     Object call(String function, Map<String, Object> args, Map<String, Object> options) {
-        return run(guarded("call", options, sent -> Request.call(function, args, prefix.guards(sent)))).value();
+        return run(guarded("call", options, sent -> Request.call(function, args, prefix.guards(sent))
+                .immediate())).value();
     }
 
     /** Calls a function that maintains or ends a grant, and so must not depend on other grants. */
     Object upkeep(String function, Map<String, Object> args, Map<String, Object> options) {
-        return run(Request.call(function, args, options)).value();
+        return run(Request.call(function, args, options).immediate()).value();
     }
 
     /** Returns the calls of a loop, which wait without a limit and open a new session after an expiry. */

@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -68,11 +69,13 @@ final class Deployment {
 
     private static Map<String, byte[]> read(Path directory) {
         var files = new TreeMap<String, byte[]>();
-        try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, "[!.]*.lua")) {
+        try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, "[!.]*.[lL][uU][aA]")) {
             for (Path entry : entries) {
                 String file = entry.getFileName().toString();
-                if (!file.endsWith("_test.lua")) {
-                    files.put(file.substring(0, file.length() - ".lua".length()), Files.readAllBytes(entry));
+                String name = file.substring(0, file.length() - ".lua".length());
+                boolean isTest = name.toLowerCase(Locale.ROOT).endsWith("_test");
+                if (!isTest && files.put(name, Files.readAllBytes(entry)) != null) {
+                    throw Values.rejected("two files have the recipe name " + name + ": rename or remove one");
                 }
             }
         } catch (IOException e) {
@@ -89,7 +92,24 @@ final class Deployment {
         }
     }
 
-    List<String> run() {
+    List<String> run(Log log) {
+        try {
+            return storeAndMigrate();
+        } catch (TidelockException.Refused e) {
+            if (!isReplaced(e)) {
+                throw e;
+            }
+            log.event(System.Logger.Level.WARNING, "recipes_kept", "cause", e.getMessage());
+            return List.of();
+        }
+    }
+
+    /** Whether the files are those of an older release. */
+    private static boolean isReplaced(TidelockException error) {
+        return error instanceof TidelockException.Refused refused && "replaced".equals(refused.code());
+    }
+
+    private List<String> storeAndMigrate() {
         List<String> stored = storeWithRetries();
         for (String name : changed().keySet()) {
             client.find(MIGRATIONS + name + ".failed").ifPresent(failure -> {
@@ -106,7 +126,7 @@ final class Deployment {
             try {
                 return store();
             } catch (TidelockException e) {
-                if (!RACES.contains(e.name) || attempt == ATTEMPTS) {
+                if (!RACES.contains(e.name) || isReplaced(e) || attempt == ATTEMPTS) {
                     throw e;
                 }
             }

@@ -3,9 +3,12 @@ package tidelock;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** A fair, exclusive lock. By default it also excludes other threads that use the same client. */
 public final class DistributedLock extends Acquirable<Tidelock.Grant> {
+    static final GrantKind KIND = new GrantKind(Ending.deleting("lock.release"), "lock.remaining", Set.of());
+
     /**
      * The current holder.
      *
@@ -15,7 +18,7 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
     public record Holder(long session, long token) { }
 
     DistributedLock(Calls calls, Map<String, Object> args) {
-        super(calls, "lock.acquire", args, reply -> new Tidelock.Grant(calls, reply.hold()));
+        super(calls, KIND, "lock.acquire", args, hold -> new Tidelock.Grant(calls, hold));
     }
 
     /**
@@ -50,6 +53,7 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
     }
 
     /** {@return this lock as a java.util.concurrent.locks.Lock, which is re-entrant for each thread} */
+    @CheckReturnValue
     public ThreadLock perThread() {
         return new ThreadLock(new DistributedLock(calls, Values.with(args, "reentrant", false)), false);
     }

@@ -4,6 +4,8 @@ import java.util.Map;
 
 /** A fair lock with any number of readers or one writer. */
 public final class DistributedReadWriteLock {
+    static final Ending RELEASE = Ending.deleting("rwlock.release");
+
     private final Calls calls;
     private final Map<String, Object> args;
 
@@ -19,6 +21,7 @@ public final class DistributedReadWriteLock {
     }
 
     /** {@return this lock as a java.util.concurrent.locks.ReadWriteLock, which is re-entrant for each thread} */
+    @CheckReturnValue
     public ThreadLock.Pair perThread() {
         var plain = new DistributedReadWriteLock(calls, Values.with(args, "reentrant", false));
         return new ThreadLock.Pair(new ThreadLock(plain.readLock(), true), new ThreadLock(plain.writeLock(), false));
@@ -35,6 +38,6 @@ public final class DistributedReadWriteLock {
     }
 
     private Acquirable<Tidelock.Grant> side(String function) {
-        return new Acquirable<>(calls, function, args, reply -> new Tidelock.Grant(calls, reply.hold()));
+        return Acquirable.plain(calls, GrantKind.of(RELEASE), function, args);
     }
 }

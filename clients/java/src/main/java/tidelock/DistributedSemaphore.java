@@ -4,8 +4,10 @@ import java.util.Map;
 
 /** A fair counting semaphore. Each acquisition takes one permit unless it has a {@link #weight}. */
 public final class DistributedSemaphore extends Acquirable<Tidelock.Grant> {
+    private static final GrantKind KIND = GrantKind.of(Ending.deleting("semaphore.release"));
+
     DistributedSemaphore(Calls calls, Map<String, Object> args) {
-        super(calls, "semaphore.acquire", args, reply -> new Tidelock.Grant(calls, reply.hold()));
+        super(calls, KIND, "semaphore.acquire", args, hold -> new Tidelock.Grant(calls, hold));
     }
 
     DistributedSemaphore withArgument(String name, long value) {

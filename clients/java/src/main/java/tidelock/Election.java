@@ -7,6 +7,9 @@ import java.util.function.Consumer;
 
 /** Elects one leader at a time among the candidates, in the order of their arrival. */
 public final class Election {
+    private static final GrantKind KIND = GrantKind.of(
+            new Ending("election.resign", "resigned", Ending.OnFullDisk.SUCCEEDS), GrantKind.Trait.PATIENT);
+
     private final Calls calls;
     private final Map<String, Object> at;
 
@@ -46,8 +49,8 @@ public final class Election {
      * @param value what observers see, such as this process's address
      */
     public Acquirable<Term> candidacy(String value) {
-        return new Acquirable<>(calls, "election.campaign", Values.with(at, "value", value),
-                reply -> new Term(calls, reply.hold()));
+        return new Acquirable<>(calls, KIND, "election.campaign", Values.with(at, "value", value),
+                hold -> new Term(calls, hold));
     }
 
     /**

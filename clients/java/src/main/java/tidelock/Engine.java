@@ -42,6 +42,7 @@ final class Engine {
     final Requests requests = new Requests(this);
     final Holds holds = new Holds(this);
     final Watches watches = new Watches(this);
+    final Cleanups cleanups = new Cleanups(this);
     final Joins joins = new Joins(this);
     final Log log;
     final Meter meter;

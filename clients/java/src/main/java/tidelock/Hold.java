@@ -16,10 +16,13 @@ import java.util.concurrent.atomic.AtomicReference;
 final class Hold {
     final Session session;
     final String path;
-    /** All nodes of the grant. Only {@code lock.acquire_all} returns more than one. */
+    /** All nodes of the grant. */
     final List<String> paths;
     final long token;
-    final String releaseFunction;
+    /** The whole result of the acquisition. */
+    final Map<String, Object> result;
+    final GrantKind kind;
+    final Ending release;
     /** The arguments of the release function. */
     final Map<String, Object> releaseArgs;
     /** Completes with the cause of the loss, or with null after a release. Dependents run under the engine's lock. */
@@ -52,13 +55,19 @@ final class Hold {
         session = request.session;
         isManaged = request.opensSession;
         path = Values.text(grant, "path");
-        paths = grant.get("paths") instanceof List<?> all ? all.stream().map(String::valueOf).toList() : List.of(path);
+        paths = pathsOf(grant);
         unverified = new HashSet<>(paths);
         token = Values.number(grant, "token");
-        releaseFunction = Recipes.releaseOf(request.function);
-        // With the item's name, the queue does not have to search its claims.
-        releaseArgs = Values.with(Values.with(Map.of("path", path, "token", token), "item", grant.get("item")),
-                "paths", grant.get("paths"));
+        result = Collections.unmodifiableMap(grant);
+        kind = request.kind;
+        release = kind.releaseOf(grant);
+        releaseArgs = kind.releaseArgs(grant);
+    }
+
+    /** Returns the nodes of a grant, given as its result or as the arguments of its release. */
+    static List<String> pathsOf(Map<String, Object> grant) {
+        return grant.get("paths") instanceof List<?> all && !all.isEmpty() ? all.stream().map(String::valueOf).toList()
+                : List.of(Values.text(grant, "path"));
     }
 
     void measure(Meter.Stopwatch held) {

@@ -14,7 +14,6 @@ import java.util.function.Supplier;
 
 /** Tracks the grants of the current session, detects their loss, and releases them. */
 final class Holds {
-    private static final long RESUBMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final long WATCH_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final Engine engine;
@@ -107,7 +106,7 @@ final class Holds {
 
     private void expire(Hold hold) {
         synchronized (engine) {
-            end(hold, TidelockException.of("no_node", String.format(hold.releaseFunction.startsWith("queue.")
+            end(hold, TidelockException.of("no_node", String.format(hold.kind.is(GrantKind.Trait.HAS_ITEM)
                     ? "the lease of the claim %s has expired" : "the lock %s has reached its maximum hold time",
                     hold.path)));
         }
@@ -221,13 +220,11 @@ final class Holds {
                 "path", hold.path, "token", hold.token, "cause", cause.getMessage());
     }
 
-    /** Ends the hold by calling the function. The future has the function's result, or null if the hold had ended. */
-    CompletableFuture<Object> release(Hold hold, String function) {
-        return release(hold, function, false);
-    }
-
-    /** An unused claim costs its item no attempt. */
-    CompletableFuture<Object> release(Hold hold, String function, boolean isUnused) {
+    /**
+     * Ends the hold by calling a function. The future has the function's result, or null if the hold had ended. An
+     * unused claim costs its item no attempt.
+     */
+    CompletableFuture<Object> release(Hold hold, Ending how, boolean isUnused) {
         synchronized (engine) {
             boolean wasHeld = isHeld(hold);
             TidelockException loss = hold.ended.getNow(null);
@@ -238,114 +235,35 @@ final class Holds {
             }
             hold.releasing = true;
             end(hold, null); // before another client can acquire it
-            if (function.equals("registry.leave")) { // a repeated join has returned the same member
+            if (hold.kind.is(GrantKind.Trait.SHARED)) {
                 deleted(List.of(hold.session.id, hold.path, hold.token, true));
             }
             // The servers may still have a lost grant, or the other locks of a multi-lock.
-            String sent = wasHeld ? function : hold.releaseFunction;
-            var released = insist(hold.session, sent, isUnused || loss instanceof TidelockException.Closed
-                    ? unused(sent, hold.releaseArgs) : hold.releaseArgs);
+            Ending sent = wasHeld ? how : hold.release;
+            boolean savesAttempt = hold.kind.is(GrantKind.Trait.HAS_ITEM)
+                    && (isUnused || loss instanceof TidelockException.Closed);
+            var released = engine.cleanups.send(hold.session, sent,
+                    savesAttempt ? Values.with(hold.releaseArgs, "unused", true) : hold.releaseArgs);
             if (wasHeld && hold.stopwatch != null) {
-                var watch = hold.stopwatch.next(sent);
+                var watch = hold.stopwatch.next(sent.function());
                 released.whenComplete((value, error) -> watch.stopLater(Telemetry.Type.REQUEST, error));
             }
             if (wasHeld) {
-                return released.whenComplete((value, error) -> checkRelease(hold, value, error));
+                return released.whenComplete((value, error) -> checkRelease(hold, sent, value, error));
             }
             return hold.paths.size() > 1 ? released : CompletableFuture.completedFuture(null);
         }
     }
 
     /** The response to a release, such as {released: false}, may be the first sign of a loss. */
-    private void checkRelease(Hold hold, Object value, Throwable error) {
+    private void checkRelease(Hold hold, Ending sent, Object value, Throwable error) {
         boolean hasSessionEnded = error instanceof TidelockException.SessionExpired
                 || error instanceof TidelockException.Closed;
         hold.lateLoss = hasSessionEnded ? (TidelockException) error
-                : value instanceof Map<?, ?> outcome && outcome.containsValue(false) ? deletion(hold) : null;
+                : sent.showsLoss(value) ? deletion(hold) : null;
         if (hold.lateLoss != null) {
             logLoss(hold, hold.lateLoss);
             hold.measureLoss(hold.lateLoss);
-        }
-    }
-
-    CompletableFuture<Object> insist(Session session, String function, Map<String, Object> args) {
-        var done = new CompletableFuture<Object>();
-        insist(session, function, args, done);
-        return done;
-    }
-
-    /** Calls the function until the servers have the capacity for it, without blocking later writes meanwhile. */
-    private void insist(Session session, String function, Map<String, Object> args, CompletableFuture<Object> done) {
-        Runnable repeat = () -> engine.later(RESUBMIT_NANOS, () -> insist(session, function, args, done));
-        submit(session, Request.call(function, args, Map.of())).whenComplete((reply, error) -> {
-            if (error == null) {
-                done.complete(reply.value());
-            } else if (!(error instanceof TidelockException.Unavailable unavailable)) {
-                done.completeExceptionally(error);
-            } else if (unavailable.name.equals("disk_full") && Recipes.releaseNeedsSpace(function)) {
-                engine.later(0, () -> deleteNode(session, args, done, repeat)); // after the call's abandonment
-            } else {
-                repeat.run();
-            }
-        });
-    }
-
-    /** Deleting a grant's node needs no space, and ends the grant as the end of its session would. */
-    private void deleteNode(Session session, Map<String, Object> grant, CompletableFuture<Object> done,
-            Runnable otherwise) {
-        Map<String, Object> guard = Map.of("guard", List.of(List.of(grant.get("path"), grant.get("token"))));
-        submit(session, Request.write("delete", List.of(grant.get("path")), guard)).whenComplete((reply, error) -> {
-            if (error == null || error instanceof TidelockException.GuardFailed) {
-                done.complete(Map.of("released", error == null));
-            } else {
-                otherwise.run();
-            }
-        });
-    }
-
-    /** Submits a write that is meaningless in any other session. */
-    private CompletableFuture<Request.Reply> submit(Session session, Request request) {
-        engine.sessions.checkDeadline();
-        if (engine.sessions.current != session) {
-            return CompletableFuture.failedFuture(engine.closing ? Engine.closed()
-                    : TidelockException.of("session_expired", "the session has ended"));
-        }
-        try {
-            engine.requests.submit(request);
-        } catch (TidelockException e) {
-            return CompletableFuture.failedFuture(e);
-        }
-        return request.outcome;
-    }
-
-    /** A claim that the application never saw costs no attempt. */
-    private static Map<String, Object> unused(String release, Map<String, Object> args) {
-        return release.equals("queue.give_back") ? Values.with(args, "unused", true) : args;
-    }
-
-    /** Gives back what a call has acquired, because its caller has left. This includes untyped calls. */
-    void undo(Request request, Request.Reply reply) {
-        synchronized (engine) {
-            if (!(reply.value() instanceof Map<?, ?> value)) {
-                return;
-            }
-            String release = Recipes.releaseOf(request.function);
-            if (request.memberKey != null) {
-                if (reply.hold() != null) {
-                    forget(reply.hold());
-                }
-                engine.joins.abandoned(request, value);
-            } else if (reply.hold() != null) {
-                Threads.finishBeforeExit(release(reply.hold(), release, true));
-            } else if (release != null) {
-                var grant = Values.with(Map.of("path", value.get("path"), "token", value.get("token")),
-                        "paths", value.get("paths"));
-                Threads.finishBeforeExit(insist(request.session, release, unused(release, grant)));
-            } else if (request.function.equals("queue.take") && request.path != null) {
-                int priority = Integer.parseInt(Values.text(value, "item").substring(0, 3));
-                Threads.finishBeforeExit(insist(request.session, "queue.add",
-                        Map.of("path", request.path, "value", Values.bytes(value, "value"), "priority", priority)));
-            }
         }
     }
 }

@@ -1,5 +1,6 @@
 package tidelock;
 
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,6 +25,12 @@ final class Joins {
 
     Joins(Engine engine) {
         this.engine = engine;
+    }
+
+    /** Returns the registry and the ID of any call of registry.join, also an untyped one, and otherwise null. */
+    static List<String> keyOf(String function, String path, Map<?, ?> args) {
+        return function.equals("registry.join") ? Arrays.asList(path, String.valueOf(Request.member(args, "id")))
+                : null;
     }
 
     void begin(Request request) {
@@ -61,7 +68,7 @@ final class Joins {
         members.remove(request.memberKey);
         long token = member.orphan == null ? 0 : Values.number(member.orphan, "token");
         if (token != 0 && token != member.kept && !engine.holds.hasToken(token)) {
-            engine.holds.insist(member.orphanSession, "registry.leave",
+            engine.cleanups.send(member.orphanSession, ServiceRegistry.KIND.release(),
                     Map.of("path", Values.text(member.orphan, "path"), "token", token));
         }
     }

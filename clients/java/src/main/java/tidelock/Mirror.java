@@ -58,6 +58,7 @@ public final class Mirror implements AutoCloseable {
          *
          * @param limit a larger subtree is read from a server. The default is 64 MiB
          */
+        @CheckReturnValue
         public Options maxBytes(long limit) {
             return new Options(isLinearizable, maxStalenessNanos, limit);
         }

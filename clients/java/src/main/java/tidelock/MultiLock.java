@@ -9,7 +9,7 @@ import java.util.Map;
  */
 public final class MultiLock extends Acquirable<Tidelock.Grant> {
     MultiLock(Calls calls, Map<String, Object> args) {
-        super(calls, "lock.acquire_all", args, reply -> new Tidelock.Grant(calls, reply.hold()));
+        super(calls, DistributedLock.KIND, "lock.acquire_all", args, hold -> new Tidelock.Grant(calls, hold));
     }
 
     /**

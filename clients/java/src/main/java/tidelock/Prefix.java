@@ -111,13 +111,13 @@ record Prefix(String root) {
     }
 
     /** Rejects a call that has forgotten the prefix, and so would use another lock. */
-    private void checkRecipePaths(Object function, Object args) {
+    void checkRecipePaths(Object function, Object args) {
         Map<?, ?> named = args instanceof Map<?, ?> map ? map : Map.of();
         List<Object> paths = listOf(Request.member(named, "paths"));
         paths.add(Request.member(named, "path"));
         for (Object value : paths) {
             String path = textOf(value);
-            if (!path.isEmpty() && !contains(path)) {
+            if (!root.isEmpty() && !path.isEmpty() && !contains(path)) {
                 throw TidelockException.of("bad_path", path + " is outside the prefix " + root
                         + ": a recipe takes the full path, which fullPath() returns (" + function + ")");
             }

@@ -16,7 +16,6 @@ final class Request {
     final String function;
     /** The first path in the arguments, or null. */
     final String path;
-    final boolean mayWait;
     /** The registry and the ID of a registry.join, or null. */
     final List<String> memberKey;
     /** The option timeout_ms, or 0. */
@@ -26,8 +25,14 @@ final class Request {
     private final long waitsSince;
     private final int hash = ThreadLocalRandom.current().nextInt();
 
-    /** Whether the result is a grant that the client tracks. */
-    boolean acquires;
+    /** Any call may wait for other clients, unless it is known to be immediate. */
+    boolean mayWait;
+    /** Whether the call is known to be one that waits. Any other call must first show that it does. */
+    boolean waits;
+    /** Null unless the result is a grant that the client tracks. */
+    GrantKind kind;
+    /** Whether the call is retried even after a persistent rejection. */
+    boolean insists;
     /** Whether the client opens a new session for this request if the previous one has expired. */
     boolean opensSession;
     /** Whether the application has given a write neither a guard nor the opt-out. */
@@ -83,11 +88,25 @@ final class Request {
         function = isRecipe ? String.valueOf(params.get(0)) : "";
         Map<?, ?> args = isRecipe && params.get(1) instanceof Map<?, ?> given ? given : Map.of();
         path = firstPath(isRecipe ? Arrays.asList(member(args, "path"), member(args, "paths")) : params, 3);
-        mayWait = isWrite && isRecipe && Recipes.mayWait(function) && !Boolean.TRUE.equals(member(args, "try"));
-        memberKey = isWrite && function.equals("registry.join")
-                ? Arrays.asList(path, String.valueOf(member(args, "id"))) : null;
+        mayWait = isWrite && isRecipe && !Boolean.TRUE.equals(member(args, "try"));
+        memberKey = isWrite ? Joins.keyOf(function, path, args) : null;
         waitMs = Message.waitMs(options);
         waitsSince = waitMs > 0 ? System.nanoTime() : 0;
+    }
+
+    Request immediate() {
+        mayWait = false;
+        return this;
+    }
+
+    Request waiting() {
+        waits = mayWait;
+        return this;
+    }
+
+    Request acquiring(GrantKind grants) {
+        kind = grants;
+        return kind.is(GrantKind.Trait.IMMEDIATE) ? immediate() : waiting();
     }
 
     /** Returns the option timeout_ms for a copy that is sent now, or 0. */

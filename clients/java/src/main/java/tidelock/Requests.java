@@ -53,7 +53,7 @@ final class Requests {
     void submit(Request request) {
         synchronized (engine) {
             engine.activate();
-            if (engine.stopping && Recipes.releaseOf(request.function) != null) {
+            if (engine.stopping && request.kind != null) {
                 throw Engine.closed();
             }
             if (request.isWrite) {
@@ -71,7 +71,7 @@ final class Requests {
         request.deadline = System.nanoTime() + limitNanos;
         synchronized (engine) {
             submit(request);
-            if (limitNanos < 2 * TIMER_DELAY_NANOS || request.acquires) { // a grant leaves sent before its check
+            if (limitNanos < 2 * TIMER_DELAY_NANOS || request.kind != null) { // it leaves sent before its check
                 startTimer(request);
             } else {
                 request.needsTimer = true;
@@ -133,10 +133,10 @@ final class Requests {
         }
     }
 
-    /** Whether closing the session now could repeat a queue item, lose it or cost it an attempt. */
-    boolean movesQueueItem() {
+    /** Whether closing the session now could skip a release, or the return of a late result. */
+    boolean hasCallsToFinish() {
         synchronized (engine) {
-            return pending().anyMatch(request -> request.isWrite && request.function.startsWith("queue.")
+            return pending().anyMatch(request -> request.isWrite && !request.function.isEmpty()
                     && (request.withdrawn || !request.mayWait));
         }
     }
@@ -262,13 +262,14 @@ final class Requests {
             return;
         }
         boolean fresh = request.copies == 1 && System.nanoTime() - request.firstSentAt < FRESH_GRANT_NANOS;
-        Hold hold = request.acquires && result.get("value") != null ? engine.holds.add(request, result, fresh) : null;
+        boolean isGrant = request.kind != null && request.kind.releaseOf(result.get("value")) != null;
+        Hold hold = isGrant ? engine.holds.add(request, result, fresh) : null;
         var reply = new Request.Reply(result, hold);
         Runnable deliver = () -> {
             if (request.outcome.complete(reply)) {
                 engine.joins.received(request, reply.value());
             } else {
-                engine.holds.undo(request, reply);
+                engine.cleanups.undo(request, reply);
             }
         };
         if (hold != null && !fresh && !request.withdrawn) {
@@ -334,14 +335,14 @@ final class Requests {
         }
         write.lastRejectedAt = now;
         // The user methods lack the option abandon.
-        if (write.abandonedFor != null || Recipes.isRelease(write.function) || write.method.startsWith("user.")) {
+        if (write.abandonedFor != null || write.insists || write.method.startsWith("user.")) {
             return false;
         }
         boolean late = write.waitMs > 0 && TimeUnit.NANOSECONDS.toMillis(now - write.firstSentAt) >= write.waitMs;
         if (!error.isTemporary() || write.withdrawn || late) {
             return true;
         }
-        return !write.function.equals("election.campaign")
+        return (write.kind == null || !write.kind.is(GrantKind.Trait.PATIENT))
                 && TimeUnit.NANOSECONDS.toMillis(now - write.firstRejectedAt) >= RETRY_MS.get(error.name);
     }
 

@@ -11,6 +11,9 @@ import java.util.function.Function;
 
 /** The instances of a service. An instance is listed until it leaves or its session ends. */
 public final class ServiceRegistry {
+    static final GrantKind KIND = GrantKind.of(new Ending("registry.leave", "left", Ending.OnFullDisk.DELETE_NODES),
+            GrantKind.Trait.IMMEDIATE, GrantKind.Trait.SHARED);
+
     final Calls calls;
     final Map<String, Object> at;
 
@@ -144,7 +147,7 @@ public final class ServiceRegistry {
 
     Membership join(Map<String, Object> args, Function<Acquirable<Membership>, Membership> acquire) {
         var member = Values.with(at, "id", args.get("id"));
-        var source = new Acquirable<>(calls, "registry.join", args, got -> new Membership(calls, got.hold(), member));
+        var source = new Acquirable<>(calls, KIND, "registry.join", args, hold -> new Membership(calls, hold, member));
         try {
             return acquire.apply(source);
         } catch (TidelockException.Refused e) {

@@ -55,7 +55,7 @@ final class Shutdown {
             engine.sessions.checkDeadline();
             engine.stopping = true;
             engine.holds.endAll(Engine.closed());
-            engine.requests.withdrawAll(request -> Recipes.releaseOf(request.function) != null, Engine.closed());
+            engine.requests.withdrawAll(request -> request.kind != null, Engine.closed());
             engine.loops.forEach(loop -> loop.onClose.run());
             return true;
         }
@@ -75,7 +75,7 @@ final class Shutdown {
                 Threads.awaitUninterruptibly(workEnded, SLOW_POLL_NANOS);
             }
             long deadline = System.nanoTime() + Engine.CLOSE_NANOS;
-            Threads.awaitWhile(engine.requests::movesQueueItem, Engine.CLOSE_NANOS / 2);
+            Threads.awaitWhile(engine.requests::hasCallsToFinish, Engine.CLOSE_NANOS / 2);
             Threads.awaitUninterruptibly(engine.close(deadline - System.nanoTime()), Engine.CLOSE_NANOS);
             engine.log.outbox.finish();
             engine.meter.outbox.finish();

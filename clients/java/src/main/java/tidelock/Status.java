@@ -42,7 +42,8 @@ public record Status(State state, String server, long session, Duration sessionR
     /**
      * A background task.
      *
-     * @param kind {@code leader}, {@code worker}, {@code registration}, {@code follower} or {@code mirror}
+     * @param kind {@code leader}, {@code worker}, {@code partitions}, {@code registration}, {@code follower} or
+     *     {@code mirror}
      * @param path its path
      * @param state its state
      * @param error its last failure, or the empty string once it is active again

@@ -1,7 +1,6 @@
 package tidelock;
 
 import java.time.Duration;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
@@ -165,8 +164,8 @@ public final class ThreadLock implements Lock {
         if (!write.held()) {
             throw write.lossError();
         }
-        var read = new Acquirable<>(calls, "rwlock.downgrade", Map.of("path", write.hold.path, "token", write.token),
-                reply -> new Tidelock.Grant(calls, reply.hold()), path);
+        var read = new Acquirable<>(calls, GrantKind.of(DistributedReadWriteLock.RELEASE, GrantKind.Trait.IMMEDIATE),
+                "rwlock.downgrade", write.hold.releaseArgs, hold -> new Tidelock.Grant(calls, hold), path);
         engine.holds.convert(write.hold, () -> {
             try {
                 entries.grant = read.worked(Calls.resultOf(read.acquireUnchecked()));

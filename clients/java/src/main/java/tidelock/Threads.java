@@ -102,7 +102,11 @@ final class Threads {
 
     /** Whether a thread can still finish its work. System.exit never returns, and waits for the shutdown hooks. */
     static boolean canReturn(Thread thread) {
-        return thread.isAlive() && Arrays.stream(thread.getStackTrace()).noneMatch(
+        return thread.isAlive() && !isExiting(thread);
+    }
+
+    static boolean isExiting(Thread thread) {
+        return Arrays.stream(thread.getStackTrace()).anyMatch(
                 frame -> frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
     }
 

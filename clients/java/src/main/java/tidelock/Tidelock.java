@@ -7,6 +7,7 @@ import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -14,6 +15,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
@@ -87,7 +89,7 @@ public final class Tidelock implements AutoCloseable {
         void close();
     }
 
-    /** Something that the session holds until it is released or lost: a lock, a term, a claim or a membership. */
+    /** Something that the session holds until it is released or lost, such as a lock, a term or a claim. */
     public static class Grant implements AutoCloseable {
         /** The path of the node that represents the grant. */
         public final String path;
@@ -114,6 +116,11 @@ public final class Tidelock implements AutoCloseable {
          */
         public final Map<String, Object> guard() {
             return Map.of("guard", hold.paths.stream().map(node -> new Guard(this, node)).toList());
+        }
+
+        /** {@return the whole result of the function that granted it, with the recipe's own fields} */
+        public final Map<String, Object> result() {
+            return hold.result;
         }
 
         /** {@return false once the grant is released or lost, or its session's deadline has passed on this machine} */
@@ -191,11 +198,18 @@ public final class Tidelock implements AutoCloseable {
                 throw lossError();
             }
             if (!response.isDone()) {
-                throw TidelockException.of("timeout", hold.releaseFunction + " did not complete in time, so " + path
-                        + " may have been lost. The release continues in the background");
+                throw TidelockException.of("timeout", hold.release.function() + " did not complete in time, so "
+                        + path + " may have been lost. The release continues in the background");
             }
             return result;
         }
+
+        /** Returns a time limit that the result does not show, and that renew restarts; or 0. */
+        long leaseNanos() {
+            return 0;
+        }
+
+        void renew() { }
 
         void beforeBlock() { }
 
@@ -250,7 +264,7 @@ public final class Tidelock implements AutoCloseable {
 
         final void release(boolean isUnused) {
             boolean isFirst = releaser.compareAndSet(null, Thread.currentThread());
-            var released = startRelease(hold.releaseFunction, isUnused);
+            var released = startRelease(hold.release, isUnused);
             if (isFirst) {
                 response = released;
             }
@@ -265,9 +279,9 @@ public final class Tidelock implements AutoCloseable {
             }
         }
 
-        final CompletableFuture<Object> startRelease(String function, boolean isUnused) {
+        final CompletableFuture<Object> startRelease(Ending how, boolean isUnused) {
             scope().released(hold);
-            return calls.engine().holds.release(hold, function, isUnused);
+            return calls.engine().holds.release(hold, how, isUnused);
         }
 
         /**
@@ -328,6 +342,7 @@ public final class Tidelock implements AutoCloseable {
      *
      * @param timeout the time after which a call fails with {@link TidelockException.Timeout}
      */
+    @CheckReturnValue
     public Tidelock withTimeout(Duration timeout) {
         return view(Calls.nanos(timeout), true, calls.opensSession(), calls.prefix());
     }
@@ -336,6 +351,7 @@ public final class Tidelock implements AutoCloseable {
      * {@return a view of this client whose writes and acquisitions open a new session after an expiry} That session
      * then serves the whole client, as that of a leader loop does. Closing the view has no effect.
      */
+    @CheckReturnValue
     public Tidelock reopening() {
         return view(calls.timeoutNanos(), calls.limitsWaiting(), true, calls.prefix());
     }
@@ -354,6 +370,7 @@ public final class Tidelock implements AutoCloseable {
     }
 
     /** {@return a view of this client whose methods return futures, for pipelining} */
+    @CheckReturnValue
     public AsyncTidelock async() {
         return new AsyncTidelock(calls);
     }
@@ -460,7 +477,7 @@ public final class Tidelock implements AutoCloseable {
     }
 
     /**
-     * Runs a recipe function as one transaction. The function may wait.
+     * Runs a recipe function as one transaction. The function may wait. Use {@link #acquire} for a grant.
      *
      * @param function for example {@code limiter.take}
      * @param args usually a Map. A value that cannot be sent without loss fails with {@code bad_params}
@@ -486,14 +503,16 @@ public final class Tidelock implements AutoCloseable {
 
     /**
      * Stores a directory's changed recipes in one transaction, and waits for their data migrations. Tests are skipped.
-     * A program can call it at every start. Use {@link #withTimeout} to limit the wait.
+     * A program can call it at every start, and an older release's files replace nothing. Use
+     * {@link #withTimeout} to limit the wait.
      *
      * @param directory contains the files NAME.lua
      * @return the names of the recipes that have changed
      */
     public List<String> putRecipes(Path directory) {
         var root = view(calls.timeoutNanos(), calls.limitsWaiting(), calls.opensSession(), Prefix.NONE);
-        return new Deployment(root, directory, calls.limitsWaiting() ? calls.timeoutNanos() : Calls.FOREVER).run();
+        long limitNanos = calls.limitsWaiting() ? calls.timeoutNanos() : Calls.FOREVER;
+        return new Deployment(root, directory, limitNanos).run(calls.engine().log);
     }
 
     /**
@@ -587,6 +606,73 @@ public final class Tidelock implements AutoCloseable {
      */
     public Optional<Grant> tryLock(String path) {
         return mutex(path).tryAcquire();
+    }
+
+    /**
+     * Waits without a time limit for the grant of any recipe function that declares one.
+     *
+     * @param function for example {@code mylock.acquire}
+     * @param args as for {@link #call}, so its paths are {@linkplain #fullPath full paths}
+     * @return the grant, which guards the calling thread's writes until it is released
+     */
+    public Grant acquire(String function, Map<String, ?> args) {
+        return acquirable(function, args).acquire();
+    }
+
+    /**
+     * {@return the source of a function's grants, which can also try, wait for a limited time or return a future}
+     *
+     * @param function as for {@link #acquire}
+     * @param args as for {@link #acquire}
+     */
+    @CheckReturnValue
+    public Acquirable<Grant> acquirable(String function, Map<String, ?> args) {
+        return Acquirable.plain(calls, GrantKind.DECLARED, function, checked(function, args));
+    }
+
+    /**
+     * {@return the source of a function's grants, with another release function than the declared one}
+     *
+     * @param function as for {@link #acquire}
+     * @param args as for {@link #acquire}
+     * @param release is called with the grant's path and token, and its paths if it has several
+     */
+    @CheckReturnValue
+    public Acquirable<Grant> acquirable(String function, Map<String, ?> args, String release) {
+        var kind = release == null ? GrantKind.DECLARED : GrantKind.of(Ending.declared(release));
+        return Acquirable.plain(calls, kind, function, checked(function, args));
+    }
+
+    /**
+     * {@return the source of a function's grants, with typed results} Generated clients use it.
+     *
+     * @param <T> the type of the result
+     * @param function as for {@link #acquire}
+     * @param args as for {@link #acquire}
+     * @param read converts the result. If it throws, the grant is released
+     */
+    @CheckReturnValue
+    public <T> Acquirable<TypedGrant<T>> typedAcquirable(String function, Map<String, ?> args,
+            Function<Object, T> read) {
+        return new Acquirable<>(calls, GrantKind.DECLARED, function, checked(function, args),
+                hold -> new TypedGrant<>(calls, hold, read.apply(hold.result)));
+    }
+
+    private Map<String, Object> checked(String function, Map<String, ?> args) {
+        calls.prefix().checkRecipePaths(function, args);
+        return args == null ? Map.of() : new LinkedHashMap<>(args);
+    }
+
+    /**
+     * Starts to share partitions with the other workers at a path.
+     *
+     * @param path the workers' path
+     * @param count the number of partitions, on which all workers must agree
+     * @param task runs for each partition that this worker owns
+     * @return the loop, which runs until it is closed
+     */
+    public PartitionLoop runPartitions(String path, int count, PartitionLoop.Task task) {
+        return PartitionLoop.start(calls, Values.with(at(path), "count", count), task);
     }
 
     /**

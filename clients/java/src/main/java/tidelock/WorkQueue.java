@@ -8,6 +8,11 @@ import java.util.concurrent.TimeUnit;
 
 /** A queue with priorities. Items are bytes, and waiting consumers are served in the order of their arrival. */
 public final class WorkQueue {
+    static final Ending EXTEND = Ending.repeated("queue.extend", "extended");
+    private static final Ending DONE = Ending.repeated("queue.done", "done");
+    private static final GrantKind KIND = GrantKind.of(
+            new Ending("queue.give_back", "returned", Ending.OnFullDisk.DELETE_NODES), GrantKind.Trait.HAS_ITEM);
+
     private final Calls calls;
     private final Map<String, Object> at;
     /** The arguments of {@code queue.add} that apply to every item. */
@@ -35,13 +40,13 @@ public final class WorkQueue {
         private final long leaseNanos;
         private volatile boolean wasRead;
 
-        private Claim(Calls calls, Request.Reply reply, long leaseMs) {
-            super(calls, reply.hold());
+        private Claim(Calls calls, Hold hold, long leaseMs) {
+            super(calls, hold);
             leaseNanos = TimeUnit.MILLISECONDS.toNanos(leaseMs);
-            data = Values.bytes(reply.value(), "value");
-            boolean tracked = Values.map(reply.value()).get("id") != null;
-            id = tracked ? Values.text(reply.value(), "id") : null;
-            attempts = tracked ? Values.number(reply.value(), "attempts") : 0;
+            data = Values.bytes(hold.result, "value");
+            boolean tracked = hold.result.get("id") != null;
+            id = tracked ? Values.text(hold.result, "id") : null;
+            attempts = tracked ? Values.number(hold.result, "attempts") : 0;
         }
 
         /** {@return the ID of a tracked item, or nothing} */
@@ -62,7 +67,7 @@ public final class WorkQueue {
         public void extend() {
             Holds holds = calls.engine().holds;
             long sent = System.nanoTime();
-            if (held() && !Values.flag(calls.upkeep("queue.extend", hold.releaseArgs, Map.of()), "extended")) {
+            if (held() && !Values.flag(calls.upkeep(EXTEND.function(), hold.releaseArgs, Map.of()), "extended")) {
                 holds.missing(hold);
             } else if (leaseNanos > 0) {
                 holds.limit(hold, sent + leaseNanos);
@@ -70,6 +75,16 @@ public final class WorkQueue {
             if (!held()) {
                 throw lossError();
             }
+        }
+
+        @Override
+        long leaseNanos() {
+            return leaseNanos;
+        }
+
+        @Override
+        void renew() {
+            extend();
         }
 
         /** Like {@link #release}, but the item is delivered next and keeps its attempt. Use it at a shutdown. */
@@ -151,7 +166,7 @@ public final class WorkQueue {
         }
 
         private boolean finish(long limitNanos) {
-            var result = startRelease("queue.done", false);
+            var result = startRelease(DONE, false);
             Threads.awaitUninterruptibly(result, limitNanos);
             if (!result.isDone()) {
                 Threads.finishBeforeExit(result);
@@ -293,13 +308,14 @@ public final class WorkQueue {
      *
      * @param lease at least 100 milliseconds
      */
+    @CheckReturnValue
     public Acquirable<Claim> claims(Duration lease) {
         return claims(calls, Calls.millis(lease));
     }
 
     private Acquirable<Claim> claims(Calls through, Long leaseMs) {
-        return new Acquirable<>(through, "queue.claim", Values.with(at, "lease", leaseMs),
-                reply -> new Claim(through, reply, leaseMs == null ? 0 : leaseMs));
+        return new Acquirable<>(through, KIND, "queue.claim", Values.with(at, "lease", leaseMs),
+                hold -> new Claim(through, hold, leaseMs == null ? 0 : leaseMs));
     }
 
     /**
@@ -367,6 +383,15 @@ public final class WorkQueue {
             return claim.finish(Math.min(limitNanos, calls.timeoutNanos()));
         } catch (TidelockException.Timeout | TidelockException.SessionExpired | TidelockException.Closed e) {
             return true;
+        }
+    }
+
+    /** Keeps an abandoned, untyped call of queue.take from losing the item that it has removed. */
+    static void putBackIfTaken(Cleanups cleanups, Request call, Object result) {
+        if (call.function.equals("queue.take") && call.path != null && result != null) {
+            int priority = Integer.parseInt(Values.text(result, "item").substring(0, 3));
+            Threads.finishBeforeExit(cleanups.send(call.session, Ending.repeated("queue.add", "added"),
+                    Map.of("path", call.path, "value", Values.bytes(result, "value"), "priority", priority)));
         }
     }
 

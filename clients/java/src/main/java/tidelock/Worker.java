@@ -266,7 +266,7 @@ public final class Worker implements Subscription {
             if (isRunning.get() && claim.held()) {
                 engine.threads.callback(() -> extend(claim, isRunning));
             } else if (isRunning.get() && engine.stopping) { // the servers keep the claim while its handler runs
-                engine.holds.insist(claim.hold.session, "queue.extend", claim.hold.releaseArgs);
+                engine.cleanups.send(claim.hold.session, WorkQueue.EXTEND, claim.hold.releaseArgs);
                 extendLater(claim, isRunning);
             }
         });

@@ -12,7 +12,7 @@ class BacklogTest {
     void acquisitionsOnManyPathsStayWithinTheLimitOfASessionAndAreAllSent() {
         var backlog = new Backlog();
         for (int i = 0; i < 10_000; i++) {
-            backlog.add(Request.call("lock.acquire", Map.of("path", "/" + i / 2), Map.of()));
+            backlog.add(Request.call("lock.acquire", Map.of("path", "/" + i / 2), Map.of()).waiting());
         }
         var waiting = new ArrayDeque<Request>();
         int sent = 0;
