@@ -101,10 +101,12 @@ local function compare_function(report, old, new)
   if not old.declared then return end
   if not new.declared then return report("the function's declaration was removed, so its arguments are no " ..
                                          "longer checked") end
+  if old.grant and not new.grant then return report("the function no longer declares a grant") end
+  if old.grant and old.grant.exclusive and not new.grant.exclusive then report("the grant is no longer exclusive") end
   if old.args and new.args then compare_argument(report, "", old.args, new.args) end
   if new.args and not old.args then report("the function's arguments are now checked, so existing calls may be " ..
                                            "rejected") end
-  compare_output(report, "result", old.result, new.result)
+  compare_output(report, "result", new.grant and model.own_result(old) or old.result, new.result)
   compare_errors(report, old.errors, new.errors)
   if new.waits and not old.waits then report("the function can now wait (`waits = true` was added), so calls may " ..
                                              "block") end

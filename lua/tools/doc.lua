@@ -18,9 +18,13 @@ local function collect_notes(t, prefix, notes)
   return notes
 end
 
-local function summary(f)
+local function summary(recipe, f)
   local parts <const> = { f.declared and (f.doc or "") or "This function has no declaration." }
   if f.waits and not parts[1]:find("[Ww]ait") then parts[#parts + 1] = "The call can block and wait." end
+  if f.grant then
+    parts[#parts + 1] = ("The result is %s grant%s."):format(f.grant.exclusive and "an exclusive" or "a",
+      f.grant.release and ", which `" .. recipe.name .. "." .. model.line(f.grant.release) .. "` releases" or "")
+  end
   if f.role then parts[#parts + 1] = "Role: " .. model.line(f.role) .. "." end
   return (table.concat(parts, " "):gsub("^ ", ""))
 end
@@ -50,7 +54,7 @@ end
 
 local function plain_function(out, recipe, f)
   out[#out + 1] = recipe.name .. "." .. f.name
-  put_text(out, summary(f), "  ")
+  put_text(out, summary(recipe, f), "  ")
   if not f.declared then return end
   out[#out + 1] = "\n  arguments:"
   for _, field in ipairs(f.args and f.args.fields or {}) do
@@ -99,7 +103,7 @@ end
 
 local function markdown_function(out, recipe, f)
   out[#out + 1] = "### " .. code(recipe.name .. "." .. f.name)
-  if summary(f) ~= "" then out[#out + 1] = "\n" .. summary(f) end
+  if summary(recipe, f) ~= "" then out[#out + 1] = "\n" .. summary(recipe, f) end
   if not f.declared then return end
   markdown_arguments(out, f.args)
   out[#out + 1] = "\n" .. model.line("Result: " .. code(model.describe(f.result)) ..

@@ -83,17 +83,33 @@ local function collect_codes(recipe, style)
   return codes
 end
 
+-- A grant has two methods, so its arguments need no `try`, and its typed result has only the recipe's own
+-- fields. Returns everything that needs the name of a method.
+local function prepare_methods(recipe)
+  local methods <const> = {}
+  for _, f in ipairs(recipe.functions) do
+    methods[#methods + 1] = f
+    if f.grant then
+      recipe.has_grants, f.try = true, { name = "try_" .. f.name }
+      f.args, f.result = f.args and model.without(f.args, { try = true }), model.own_result(f)
+      f.result.optional, f.result.doc = false, nil
+      methods[#methods + 1] = f.try
+    end
+  end
+  return methods
+end
+
 --- Returns the recipe's model with `class`, `records` and `codes`. Functions, fields and codes get an
--- `id`, and records a `type`. `style` has the functions `method`, `field` and `code`, which spell a
--- name, and the sets `reserved_methods` and `reserved_fields`.
+-- `id`, and records a `type`. A grant's second method is `try.id`. `style` has the functions `method`,
+-- `field` and `code`, which spell a name, and the sets `reserved_methods` and `reserved_fields`.
 function generator.prepare(input, style)
   if not input.about._declarations then
-    generator.reject("the recipe %s has no declarations; add an `about` table with `_declarations = 1`", input.recipe)
+    generator.reject("the recipe %s has no declarations; describe its functions in an `about` table", input.recipe)
   end
   local recipe <const> = model.read(input.recipe, input.about, input.only)
   recipe.class = generator.pascal(recipe.name) .. "Client"
   recipe.records, recipe.types = {}, { [recipe.class] = true, ["Async" .. recipe.class] = true }
-  name_all(recipe.functions, "the functions of " .. recipe.name, style.method, style.reserved_methods)
+  name_all(prepare_methods(recipe), "the functions of " .. recipe.name, style.method, style.reserved_methods)
   for _, f in ipairs(recipe.functions) do
     local name <const> = generator.pascal(f.name)
     f.full_name = recipe.name .. "." .. f.name
@@ -138,10 +154,15 @@ end
 --- The paragraphs that describe a function's behavior and its error codes.
 function generator.function_doc(f)
   local parts <const> = { "Calls " .. f.full_name .. "." .. (f.waits and " The call can block and wait." or "") }
+  if f.grant then parts[1] = "Calls " .. f.full_name .. ", and waits for its grant." end
   parts[#parts + 1] = f.doc
   parts[#parts + 1] = f.result.doc and "Result: " .. f.result.doc
   for _, e in ipairs(f.errors) do parts[#parts + 1] = "Error code " .. e.code .. ": " .. (e.doc or "") end
   return table.concat(parts, "\n\n")
+end
+
+function generator.try_doc(f)
+  return "Acquires the grant of " .. f.full_name .. " if that is possible without waiting."
 end
 
 --- Returns a comment between /** and */, or "" for an empty text. `escape` makes a line safe.

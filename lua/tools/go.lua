@@ -178,6 +178,50 @@ func packMap[T any](item func(T) any) func(map[string]T) any {
 }
 ]]
 
+local GRANT <const> = [[
+
+// Grant is a grant together with the recipe's own fields of its result.
+type Grant[T any] struct {
+	*tidelock.Grant
+	Fields T
+}
+
+func acquire[T any](ctx context.Context, c *Client, name string, args any, waits bool,
+	with []tidelock.Option, read reader[T]) (*Grant[T], error) {
+	var grant *tidelock.Grant
+	var err error
+	switch {
+	case c.isQuery:
+		err = &tidelock.Error{Name: "bad_params", Message: "a client from AsQuery() cannot acquire a grant"}
+	case waits:
+		grant, err = c.client.Acquire(ctx, name, args.(tidelock.Map), with...)
+	default:
+		grant, _, err = c.client.TryAcquire(ctx, name, args.(tidelock.Map), with...)
+	}
+	if grant == nil {
+		return nil, err
+	}
+	fields := read(grant.Result, &err)
+	if err != nil {
+		_ = grant.ReleaseContext(ctx) // continues in the background
+		return nil, err
+	}
+	return &Grant[T]{grant, fields}, nil
+}
+]]
+
+local GRANT_METHODS <const> = [[
+
+$doc$func (c *Client) $id(ctx context.Context, args $type, with ...tidelock.Option) (*Grant[$result], error) {
+	return acquire(ctx, c, $name, $args, true, with, $reader)
+}
+
+$trydoc$func (c *Client) $try(ctx context.Context, args $type, with ...tidelock.Option) (*Grant[$result], bool, error) {
+	grant, err := acquire(ctx, c, $name, $args, false, with, $reader)
+	return grant, grant != nil, err
+}
+]]
+
 local function quote(text)
   return generator.quote(text, function(c) return ("\\U%08x"):format(c) end)
 end
@@ -251,10 +295,16 @@ end
 local function method(f)
   local values <const> = { id = f.id, type = f.args and f.args.type or "any", args = f.args and "args.pack()" or "args",
                            name = quote(f.full_name), result = type_of(f.result), reader = reader(f.result) }
+  values.doc = comment(f.id .. " " .. generator.function_doc(f):gsub("^C", "c"), "")
+  if f.grant then
+    values.func, values.try, values.type = "func", f.try.id, f.args and f.args.type or "tidelock.Map"
+    values.trydoc = comment(f.try.id .. " " .. generator.try_doc(f):gsub("^A", "a"), "")
+    return fill(GRANT_METHODS, values)
+  end
   local body <const> = f.result.kind == "nil" and
                        "error {\n\t_, err := call(ctx, c, $name, $args, with, toAny)\n\treturn err\n}\n" or
                        "($result, error) {\n\treturn call(ctx, c, $name, $args, with, $reader)\n}\n"
-  return "\n" .. comment(f.id .. " " .. generator.function_doc(f):gsub("^C", "c"), "") ..
+  return "\n" .. values.doc ..
          fill("func (c *Client) $id(ctx context.Context, args $type, with ...tidelock.Option) " .. body, values)
 end
 
@@ -278,5 +328,6 @@ return function(input)
       while recipe.types[code.id] do code.id = code.id .. "_" end
       return ("\n// %s is the recipe's error %s. Test for it with errors.Is.\nvar %s = refusal(%s)\n")
         :format(code.id, code.name, code.id, quote(code.name))
-    end, "") .. join(recipe.functions, method, "") .. join(recipe.records, record, "") .. TAIL
+    end, "") .. join(recipe.functions, method, "") .. join(recipe.records, record, "") .. TAIL ..
+    (recipe.has_grants and GRANT or "")
 end

@@ -33,7 +33,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 import tidelock.Tidelock;
-
+$imports
 $doc$public final class $class {
 $codes    private final Tidelock client;
     private final boolean isQuery;
@@ -49,10 +49,11 @@ $codes    private final Tidelock client;
     }
 
     /** Returns a copy that runs functions as read-only queries, which accept no options. */
+    @tidelock.CheckReturnValue
     public $class asQuery() {
         return new $class(client, true);
     }
-$methods$records
+$methods$acquirable$records
     private abstract static class Input {
         final Map<String, Object> fields = new LinkedHashMap<>();
     }
@@ -138,6 +139,34 @@ $doc    @SafeVarargs
     @SuppressWarnings("varargs")
     public final $result $id($type args, Map<String, Object>... options) {
         $body;
+    }
+]]
+
+local GRANT_METHODS <const> = [[
+
+$doc    public TypedGrant<$result> $id($type args) {
+        return $id(args, null);
+    }
+
+    /** Waits for the grant for at most the given time, and then throws TidelockException.Timeout. */
+    public TypedGrant<$result> $id($type args, java.time.Duration wait) {
+        return source$($name, args, $reader).acquire(wait);
+    }
+
+$trydoc    public Optional<TypedGrant<$result>> $try($type args) {
+        return source$($name, args, $reader).tryAcquire();
+    }
+]]
+
+-- No function of a recipe becomes a method with a dollar sign.
+local ACQUIRABLE <const> = [[
+
+    @SuppressWarnings("unchecked")
+    private <T> Acquirable<TypedGrant<T>> source$(String name, Object args, Function<Object, T> read) {
+        if (isQuery) {
+            throw new IllegalStateException("a client from asQuery() cannot acquire a grant");
+        }
+        return client.typedAcquirable(name, (Map<String, ?>) Codec.pack(args), read);
     }
 ]]
 
@@ -248,7 +277,16 @@ local function record(t)
   })
 end
 
+local function grant_methods(f)
+  return fill(GRANT_METHODS, {
+    doc = comment(generator.function_doc(f), "    "), trydoc = comment(generator.try_doc(f), "    "),
+    id = f.id, try = f.try.id, type = f.args and f.args.type or "Map<String, ?>", name = quote(f.full_name),
+    result = f.result.type, reader = reader(f.result),
+  })
+end
+
 local function method(f)
+  if f.grant then return grant_methods(f) end
   local send <const> = "Codec.send(this, " .. quote(f.full_name) .. ", args, options)"
   local returns <const> = f.result.kind ~= "nil"
   return fill(METHOD, {
@@ -273,6 +311,8 @@ return function(input)
   local recipe <const> = generator.prepare(input, STYLE)
   return fill(CLASS, {
     recipe = recipe.name, class = recipe.class, package = package_line(input.text), public = "public",
+    imports = recipe.has_grants and "import tidelock.Acquirable;\nimport tidelock.TypedGrant;\n" or "",
+    acquirable = recipe.has_grants and ACQUIRABLE or "",
     doc = comment("Calls the recipe " .. recipe.name .. ".\n\n" .. (recipe.doc or ""), ""),
     codes = join(recipe.codes, function(code)
       return ("    /** A value of TidelockException.Refused.code(). */\n    public static final String %s = %s;\n")

@@ -1,7 +1,8 @@
 -- model.lua -- converts an `about` table, which lua/api/schema.c has validated, to one regular form.
 --
 -- recipe    { name, doc, functions }
--- function  { name, declared, doc, role, waits, args = record or nil, result = type, errors }
+-- function  { name, declared, doc, role, waits, args = record or nil, result = type, errors, grant }
+-- grant     { release, exclusive }. The function's args include `try`, and its result `path` and `token`.
 -- type      { kind, optional, doc, min, max, one_of, of = type, fields, open }
 -- field     a type with a `name`. Required fields come first, beginning with `path`.
 -- error     { code, doc, fields }
@@ -40,15 +41,38 @@ function read_type(declared)
   return t
 end
 
+local GRANT_FIELDS <const> = { path = true, paths = true, token = true, remaining = true, release = true }
+
+local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting." }
+
+-- Returns a record's type, with the implied fields that its declaration does not list.
+local function with_fields(declared, implied)
+  local t <const> = read_type(declared)
+  local fields <const> = {}
+  for name, one in pairs(implied) do fields[name] = one end
+  if type(declared) == "table" then
+    for name, one in pairs(not declared[1] and declared or declared.fields or {}) do fields[name] = one end
+  end
+  t.kind, t.fields = "record", (read_fields(fields))
+  return t
+end
+
+local function read_signature(d)
+  if not d.grant then return d.args and read_type(d.args), read_type(d.result or "any") end
+  return d.args and with_fields(d.args, { try = TRY }),
+         with_fields(d.result or "record?", { path = "path", token = "integer" })
+end
+
 local function read_function(name, declared)
   local d <const> = declared or {}
+  local args <const>, result <const> = read_signature(d)
   local errors <const> = {}
   for code, one in pairs(d.errors or {}) do
     local entry <const> = type(one) == "string" and { doc = one } or one
     errors[#errors + 1] = { code = code, doc = entry.doc, fields = (read_fields(entry.fields or {})) }
   end
   return { name = name, declared = declared ~= false, doc = d.doc, role = d.role, waits = d.waits,
-           args = d.args and read_type(d.args), result = read_type(d.result or "any"), errors = errors }
+           args = args, result = result, errors = errors, grant = d.grant }
 end
 
 --- Reads all functions, or the one that `only` names.
@@ -63,6 +87,21 @@ function model.read(name, about, only)
     end
   end
   return { name = name, doc = about._doc, functions = functions }
+end
+
+--- Returns a copy of a record's type without the fields whose names are in a set.
+function model.without(t, names)
+  if not t.fields then return t end
+  local copy <const> = { kind = t.kind, optional = t.optional, doc = t.doc, open = t.open, fields = {} }
+  for _, field in ipairs(t.fields) do
+    if not names[field.name] then copy.fields[#copy.fields + 1] = field end
+  end
+  return copy
+end
+
+--- Returns a function's result without the fields that any grant may have.
+function model.own_result(f)
+  return model.without(f.result, GRANT_FIELDS)
 end
 
 --- Returns the item of a list that has this name.

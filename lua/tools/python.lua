@@ -134,6 +134,70 @@ class _Caller:
         return client.call(function, _pack(args), **self._options)
 ]=]
 
+local GRANTS <const> = [=[
+
+
+class TypedGrant(tidelock.Grant, Generic[_T]):
+    """For type annotations: a grant together with the recipe's own fields of its result."""
+
+    fields: _T
+
+
+class AsyncTypedGrant(tidelock.AsyncGrant, Generic[_T]):
+    """Like `TypedGrant`, for asyncio."""
+
+    fields: _T
+
+
+def _start(caller: _Caller, client: Any, function: str, args: Any, waits: bool) -> Any:
+    options = caller._options
+    if caller._is_query or "guard" in options:
+        raise tidelock.Error("bad_params", f"{function} gives a grant, so it cannot be a query or have a guard")
+    if not waits:
+        return client.try_acquire(function, _pack(args), release=options.get("back", ""),
+                                  timeout=options.get("timeout"))
+    wait = min((options[name] for name in ("wait", "timeout") if name in options), default=None)
+    return client.acquire(function, _pack(args), wait, release=options.get("back", ""))
+
+
+def _typed(grant: Any, read: Callable[[Any], Any]) -> Any:
+    if grant is not None:
+        try:
+            grant.fields = read(grant.result)
+        except Exception:
+            grant.release()
+            raise
+    return grant
+
+
+async def _typed_later(start: Callable[[], Any], read: Callable[[Any], Any]) -> Any:
+    grant = await start()
+    if grant is not None:
+        try:
+            grant.fields = read(grant.result)
+        except Exception:
+            await grant.release()
+            raise
+    return grant
+]=]
+
+-- For each class: the two methods' first words, result types and ways to use $start.
+local GRANT_FORMS <const> = {
+  [false] = { { "def", "TypedGrant[$type]", "_typed($start, $reader)" },
+              { "def", "Optional[TypedGrant[$type]]", "_typed($start, $reader)" } },
+  [true] = { { "def", "tidelock.Acquisition[AsyncTypedGrant[$type]]",
+               "tidelock.Acquisition(_typed_later(lambda: $start, $reader))" },
+             { "async def", "Optional[AsyncTypedGrant[$type]]", "await _typed_later(lambda: $start, $reader)" } },
+}
+
+local GRANT_METHOD <const> = [[
+
+    $def $id($parameters
+    ) -> $result:
+$doc        _grant: $result = $value
+        return _grant
+]]
+
 local CLASS <const> = [[
 
 
@@ -208,6 +272,23 @@ local function record(t)
     end, "") .. "    )\n"
 end
 
+local function grant_methods(f, is_async, parameters, doc)
+  local parts <const> = {}
+  for i, form in ipairs(GRANT_FORMS[is_async]) do
+    local waits <const> = i == 1
+    local values <const> = {
+      type = f.result.type, reader = reader(f.result),
+      start = ("_start(self, self._client, %s, %s, %s)"):format(
+        quote(f.full_name), f.args and dictionary(f.args.fields, "") or "args", waits and "True" or "False"),
+    }
+    parts[i] = fill(GRANT_METHOD, {
+      def = form[1], id = waits and f.id or f.try.id, parameters = parameters, result = fill(form[2], values),
+      doc = docstring(waits and doc or generator.try_doc(f), "        "), value = fill(form[3], values),
+    })
+  end
+  return table.concat(parts)
+end
+
 local function method(f, is_async)
   local parameters, doc = { "self", "args: Any = None" }, generator.function_doc(f)
   if f.args then parameters = { "self", #f.args.fields > 0 and "*" or nil } end
@@ -215,13 +296,14 @@ local function method(f, is_async)
     parameters[#parameters + 1] = parameter(field, true)
     if generator.field_doc(field) ~= "" then doc = doc .. "\n\n" .. field.id .. ": " .. generator.field_doc(field) end
   end
+  parameters = "\n        " .. table.concat(parameters, ",\n        ") .. ","
+  if f.grant then return grant_methods(f, is_async, parameters, doc) end
   local returns <const> = f.result.kind ~= "nil"
   local template <const> = METHOD:gsub("%$await ", is_async and "await " or "")
                                  :gsub("_value = ", returns and "%0" or "")
   return fill(template, {
     def = is_async and "async def" or "def", id = f.id, name = quote(f.full_name),
-    parameters = "\n        " .. table.concat(parameters, ",\n        ") .. ",",
-    result = type_of(f.result, false), doc = docstring(doc, "        "),
+    parameters = parameters, result = type_of(f.result, false), doc = docstring(doc, "        "),
     args = f.args and dictionary(f.args.fields, "") or "args",
     finish = not returns and "" or
       ("        _result: %s = %s(_value)\n        return _result\n"):format(type_of(f.result, false), reader(f.result)),
@@ -237,8 +319,9 @@ end
 
 return function(input)
   local recipe <const> = generator.prepare(input, STYLE)
-  local body <const> = join(recipe.records, record, "") .. class(recipe, "") .. class(recipe, "Async")
-  local imports <const> = { "Any, Callable, Dict, List" }
+  local body <const> = (recipe.has_grants and GRANTS or "") .. join(recipe.records, record, "") ..
+                       class(recipe, "") .. class(recipe, "Async")
+  local imports <const> = { "Any, Callable, Dict", recipe.has_grants and "Generic, List" or "List" }
   imports[#imports + 1] = body:find("Literal[", 1, true) and "Literal" or nil
   imports[#imports + 1] = "Mapping, Optional, Sequence, TypeVar"
   imports[#imports + 1] = body:find("Union[", 1, true) and "Union" or nil

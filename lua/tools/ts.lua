@@ -19,7 +19,7 @@ import * as tidelock from "tidelock"
 
 /** The values of `RefusedError.reason` that the recipe declares. */
 export type ErrorCode = $codes
-$records
+$records$grant
 type Reader<T> = (value: any) => T
 
 function mismatch (value: unknown, expected: string): never {
@@ -71,13 +71,48 @@ $export class $class {
   #send (name: string, args: unknown, options?: tidelock.WaitOptions, release?: string): Promise<unknown> {
     return this.#isQuery ? this.#client.query(name, args, options) : this.#client.call(name, args, options, release)
   }
-$methods}
+$acquire$methods}
 ]=]
 
 local METHOD <const> = [[
 
 $doc  async $id ($args, options?: tidelock.WaitOptions, release?: string): Promise<$result> {
     return $reader(await this.#send($name, args, options, release))
+  }
+]]
+
+local GRANT <const> = [[
+
+/** A grant together with the recipe's own fields of its result. */
+export type TypedGrant<Fields> = tidelock.Grant & { readonly fields: Fields }
+
+/** The options of an acquisition. The method's name decides whether it waits. */
+export type GrantOptions = Omit<tidelock.GrantOptions, "try">
+]]
+
+local ACQUIRE <const> = [[
+
+  async #acquire<T> (name: string, args: unknown, options: tidelock.GrantOptions, read: Reader<T>):
+      Promise<TypedGrant<T> | null> {
+    if (this.#isQuery) throw new tidelock.TidelockError("bad_params", "a client from asQuery() cannot acquire a grant")
+    const grant = await this.#client.acquire(name, args, options)
+    try {
+      return grant && Object.assign(grant, { fields: read(grant.result) })
+    } catch (error) {
+      await grant?.release()
+      throw error
+    }
+  }
+]]
+
+local GRANT_METHODS <const> = [[
+
+$doc  async $id ($args, options?: GrantOptions): Promise<TypedGrant<$result>> {
+    return (await this.#acquire($name, args, { ...options, try: false }, $reader))!
+  }
+
+$trydoc  async $try ($args, options?: GrantOptions): Promise<TypedGrant<$result> | null> {
+    return await this.#acquire($name, args, { ...options, try: true }, $reader)
   }
 ]]
 
@@ -140,7 +175,8 @@ end
 
 local function method(f)
   local first <const> = f.args and f.args.fields[1]
-  return fill(METHOD, {
+  return fill(f.grant and GRANT_METHODS or METHOD, {
+    try = f.grant and f.try.id, trydoc = f.grant and comment(generator.try_doc(f), "  "),
     doc = comment(generator.function_doc(f), "  "), id = f.id, name = quote(f.full_name),
     args = not f.args and "args?: unknown" or
            "args: " .. f.args.type .. (first and not first.optional and "" or " = {}"),
@@ -152,6 +188,7 @@ return function(input)
   local recipe <const> = generator.prepare(input, STYLE)
   return fill(MODULE, {
     recipe = recipe.name, class = recipe.class,
+    grant = recipe.has_grants and GRANT or "", acquire = recipe.has_grants and ACQUIRE or "",
     export = comment("Calls the recipe " .. recipe.name .. ".\n\n" .. (recipe.doc or ""), "") .. "export",
     codes = #recipe.codes == 0 and "never" or join(recipe.codes, function(code) return quote(code.name) end, " | "),
     records = join(recipe.records, interface, ""), readers = join(recipe.records, record_reader, ""),

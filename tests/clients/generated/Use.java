@@ -46,10 +46,20 @@ public final class Use {
         same(List.of(names.wait_(), names.fields(), names.xc3a9(), names.aBU0022()), List.of(2L, 3L, 4L, "odd"));
     }
 
+    private static void sit(AwkwardClient awkward) {
+        var args = new AwkwardClient.SeatArgs("/java-seat");
+        failure(IllegalStateException.class, () -> awkward.seat(args.row("text")));
+        try (var seat = awkward.seat(args.row(7), Duration.ofSeconds(10))) {
+            same(List.of(seat.held(), seat.fields().row(), awkward.trySeat(args).isEmpty()), List.of(true, 7L, true));
+        }
+        awkward.tryStand(Map.of("path", "/java-seat")).orElseThrow().close();
+    }
+
     public static void main(String[] arguments) {
         try (var client = Tidelock.connect()) {
             var awkward = new AwkwardClient(client);
             echo(awkward);
+            sit(awkward);
             same(awkward.wait_(new AwkwardClient.WaitArgs("/java").try_(true)).isEmpty(), true);
             failure(TidelockException.Timeout.class, () ->
                     awkward.wait_(new AwkwardClient.WaitArgs("/java"), WriteOptions.waitAtMost(Duration.ofMillis(50))));

@@ -36,6 +36,9 @@ awkward.about = {
   ["fill-up"] = { args = {}, result = "nil", errors = { full = TEXT, ["1"] = { fields = { size = "natural" } } } },
   empty = { args = {}, result = { list = { "list", of = "string" }, record = {} } },
   lie = { args = {}, result = "integer" },
+  seat = { grant = { exclusive = true }, waits = true, args = { path = "path", row = "any?" },
+           result = { row = "integer" } },
+  stand = { grant = {} },
 }
 
 local function echo(_, args) return args end
@@ -52,5 +55,12 @@ awkward["fill-up"] = function(tx) tx:fail("full", "no space") end
 function awkward.empty() return { list = {}, record = array {} } end
 
 function awkward.lie() return "text" end
+
+function awkward.seat(tx, args)
+  if tx:exists(args.path) then return tx:wait(args.path) end
+  return { path = tx:create(args.path, "", { ephemeral = true }), token = tx.zxid, row = args.row }
+end
+
+awkward.stand = awkward.seat
 
 return awkward

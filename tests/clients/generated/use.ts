@@ -32,6 +32,13 @@ async function main (): Promise<void> {
   await assert.rejects(awkward.lie(), { code: 'bad_result' })
   // @ts-expect-error: a path is a string
   await assert.rejects(awkward.wait({ path: 5 }), { reason: 'bad_argument' })
+  await assert.rejects(awkward.seat({ path: '/ts-seat', row: 'text' }), { code: 'bad_result' })
+  const seat = await awkward.seat({ path: '/ts-seat', row: 7 }, { wait: 10000 })
+  await seat.use(async () => {
+    assert.deepEqual([seat.held, seat.fields.row], [true, 7])
+    assert.equal(await awkward.trySeat({ path: '/ts-seat', row: 8 }), null)
+  })
+  assert.ok(((await awkward.tryStand({ path: '/ts-seat' }))?.token ?? 0) > seat.token)
   const config = new ConfigClient(client)
   assert.equal((await config.putAll({ items: [{ path: '/ts-config', data: 'v' }] }))[0].version, 1)
   assert.deepEqual((await config.asQuery().get({ path: '/ts-config' }))?.data, Buffer.from('v'))

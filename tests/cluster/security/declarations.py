@@ -99,6 +99,22 @@ def each_breaking_change_is_named_and_compatible_stores_nothing() -> None:
 
 
 @rule
+def declaring_a_grant_is_compatible_and_withdrawing_it_is_not() -> None:
+    own = SEND.replace("result = {", 'result = { token = "integer", remaining = "natural?",')
+    write(own)
+    same(put(FILE, "--compatible"), (0, []))
+    write("grant = { exclusive = true }, " + SEND)
+    same(put(FILE, "--compatible"), (0, []), "a grant that no longer lists its own fields")
+    assert "an exclusive grant" in cluster.cli("recipe", "doc", "mail.send", user="caller")[1]
+    for send, warning in [("grant = {}, " + SEND, "the grant is no longer exclusive"),
+                          (own, "the function no longer declares a grant")]:
+        write(send)
+        same(put(FILE, "--compatible"), (5, ["this can break callers of mail.send: " + warning]))
+    write(SEND)
+    same(put(FILE)[0], 0)
+
+
+@rule
 def a_breaking_change_is_stored_with_a_warning() -> None:
     write(SEND, purge="clear")
     same(put("bundle"), (0, ["this can break callers of mail.purge: the function was removed"]))
@@ -106,12 +122,10 @@ def a_breaking_change_is_stored_with_a_warning() -> None:
 
 
 @rule
-def declarations_without_the_marker_are_reported_and_not_enforced() -> None:
-    same(cluster.cli("call", "mail.send", "{}", user="caller")[0], 5, "the status with the marker")
-    write(SEND, purge="clear", marker="owner = 1")
-    status, warnings = put(FILE)
-    assert status == 0 and "add `_declarations = 1`" in warnings[0], warnings
-    same(cluster.cli("call", "mail.send", "{}", user="caller"), (0, "null\n"))
+def declarations_without_the_marker_are_enforced() -> None:
+    write(SEND, purge="clear", marker='_owner = "team"')
+    same(put(FILE), (0, []))
+    same(cluster.cli("call", "mail.send", "{}", user="caller")[0], 5, "the status of a bad call")
 
 
 run(cluster.log_tails)
