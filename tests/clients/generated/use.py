@@ -18,6 +18,24 @@ def failure(call: Callable[[], object]) -> tidelock.Error:
 async def echo_asynchronously() -> None:
     async with tidelock.AsyncClient() as connection:
         assert (await AsyncAwkwardClient(connection).class_(self_=3)).self_ == 3
+        seats = AsyncAwkwardClient(connection)
+        async with seats.seat(path="/asyncio-seat", row=7) as seat:
+            assert seat.held and seat.fields.row == 7
+            assert await seats.try_seat(path="/asyncio-seat", row=8) is None
+        again = await seats.try_stand({"path": "/asyncio-seat"})
+        assert again is not None and again.token > seat.token
+
+
+def sit(seats: AwkwardClient) -> None:
+    assert failure(lambda: seats.seat(path="/python-seat", row="text")).name == "bad_result"
+    with seats.with_options(wait=10).seat(path="/python-seat", row=7) as seat:
+        assert seat.held and seat.fields.row == 7
+        assert seats.try_seat(path="/python-seat", row=8) is None
+        hasty = seats.with_options(wait=0.05)
+        assert failure(lambda: hasty.seat(path="/python-seat")).name == "timeout"
+    again = seats.try_stand({"path": "/python-seat"})
+    assert again is not None and again.token > seat.token
+    again.release()
 
 
 with tidelock.Client() as client:
@@ -42,6 +60,7 @@ with tidelock.Client() as client:
     assert awkward.empty().list == [] and awkward.then([1]) == [1]
     assert failure(awkward.lie).name == "bad_result"
     assert failure(lambda: awkward.wait(path=5)).name == "refused"  # type: ignore[arg-type]
+    sit(awkward)
     config = ConfigClient(client)
     assert config.put_all(items=[PutAllArgsItemsItem("/python-config", "v")])[0].version == 1
     stored = config.with_options(wait=10, timeout=60).as_query().get(path="/python-config")
