@@ -30,10 +30,30 @@ local function read_fields(declared)
   return fields, declared["..."] ~= nil
 end
 
-function read_type(declared)
-  if type(declared) == "string" then declared = { declared } end
-  if not declared[1] then declared = { "record", fields = declared } end
-  local kind <const>, mark <const> = declared[1]:match("^(%l+)(%??)$")
+local OPTIONS <const> = { doc = true, check = true, min = true, max = true, unit = true, of = true, fields = true,
+                          one_of = true }
+
+-- A server sends the keys of a map as strings, so { "kind", option = ... } arrives with the key "1". A
+-- record with a field of that name differs by its other keys.
+local function has_kind(declared)
+  if declared[1] then return true end
+  local has_options = false
+  for key in pairs(declared) do
+    if key ~= "1" and not OPTIONS[key] then return false end
+    has_options = has_options or key ~= "1"
+  end
+  return has_options and type(declared["1"]) == "string"
+end
+
+-- Expands the short forms of a type.
+local function long_form(declared)
+  if type(declared) == "string" then return { declared } end
+  return has_kind(declared) and declared or { "record", fields = declared }
+end
+
+function read_type(short)
+  local declared <const> = long_form(short)
+  local kind <const>, mark <const> = (declared[1] or declared["1"]):match("^(%l+)(%??)$")
   local t <const> = { kind = kind, optional = mark == "?", doc = declared.doc, min = declared.min,
                       max = declared.max, one_of = declared.one_of }
   if declared.of then t.of = read_type(declared.of) end
@@ -50,9 +70,7 @@ local function with_fields(declared, implied)
   local t <const> = read_type(declared)
   local fields <const> = {}
   for name, one in pairs(implied) do fields[name] = one end
-  if type(declared) == "table" then
-    for name, one in pairs(not declared[1] and declared or declared.fields or {}) do fields[name] = one end
-  end
+  for name, one in pairs(long_form(declared).fields or {}) do fields[name] = one end
   t.kind, t.fields = "record", (read_fields(fields))
   return t
 end

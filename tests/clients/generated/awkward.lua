@@ -21,7 +21,7 @@ local EVERYTHING <const> = {
   anything = "any?",
 }
 
-local NAMES <const> = { [ODD] = "string?", ["1st"] = "integer?", ["\u{e9}"] = "integer?" }
+local NAMES <const> = { [ODD] = "string?", ["1st"] = "integer?", ["1"] = "integer?", ["\u{e9}"] = "integer?" }
 for name in ("class def self int bytes list type func wait options args fields value from hashCode"):gmatch("%S+") do
   NAMES[name] = "integer?"
 end
