@@ -209,15 +209,16 @@ static void poll_if_room(struct conn *c)
     }
 }
 
-/* What a step reads and does not take counts toward SERVICE_IN_MAX, where connections are closed. */
+/* What a step reads and does not take counts toward SERVICE_IN_MAX, where connections are closed. When
+ * much of that is used, a read therefore at most doubles the connection's input. */
 static size_t read_size(const struct conn *c)
 {
     const struct service *s = c->service;
 
-    if (c->in.len >= LOAD_SMALL_BYTES && c->admission.admitted) return SERVICE_READ_BYTES;
-    if (s->slice.only_renewals || s->in_bytes > SERVICE_IN_MAX / SHARE_PART)
-        return LOAD_SMALL_BYTES;
-    return c->admission.admitted ? SERVICE_READ_BYTES : RPC_HELLO_BYTES_MAX;
+    if (!s->slice.only_renewals && s->in_bytes <= SERVICE_IN_MAX / SHARE_PART)
+        return c->admission.admitted ? SERVICE_READ_BYTES : RPC_HELLO_BYTES_MAX;
+    if (c->in.len < LOAD_SMALL_BYTES) return LOAD_SMALL_BYTES;
+    return c->in.len < SERVICE_READ_BYTES ? c->in.len : SERVICE_READ_BYTES;
 }
 
 static void read_once(struct conn *c)
@@ -237,7 +238,7 @@ static void read_once(struct conn *c)
 /* A large message is read in one step if it is there, or many half-read ones would fill the memory. */
 static void input_continue(struct conn *c)
 {
-    enum { READS_MAX = 1 + RPC_BYTES_MAX / SERVICE_READ_BYTES };
+    enum { READS_MAX = 2 * RPC_BYTES_MAX / SERVICE_READ_BYTES };
 
     if (c->in.len > 0 && conn_has_room(c)) {
         const size_t used = messages_take(c, buf_bytes(&c->in));
@@ -417,7 +418,8 @@ static bool has_stopped_reading(struct conn *c, uint64_t now_ms)
 
 void conn_sweep(struct conn *c, uint64_t now_ms)
 {
-    const bool awaits_rest = c->reading && c->in.len > 0 && !c->is_held;
+    const bool awaits_rest =
+        c->reading && c->in.len > 0 && !c->is_held && !source_has_work(&c->work);
 
     auth_sweep(c, now_ms);
     if (source_has_work(&c->work) && c->load.user != NULL) wake_renewal(c);

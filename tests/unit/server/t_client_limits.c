@@ -208,6 +208,25 @@ static void a_connection_that_ends_while_it_is_behind_gets_its_last_response(voi
     end();
 }
 
+static bool keeps_none(void *ctx, const struct watch_spec *spec)
+{
+    (void) ctx, (void) spec;
+    return false;
+}
+
+/* Like ZooKeeper's, this protocol reports lost events only by closing the connection. */
+static void a_connection_that_has_lost_events_gets_no_later_response(void)
+{
+    struct conn *c = begin_with_slow_watcher();
+
+    say(&one, "set /a x\n");
+    scene_run(world, 200);
+    feed_review(&c->service->feed, (uintptr_t) c, UINT64_MAX, keeps_none, NULL);
+    STR(after_the_filler(1), "");
+    OK(one.ended);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -219,5 +238,6 @@ int main(void)
     TEST(the_responses_of_a_watcher_that_is_behind_wait_for_its_events);
     TEST(a_read_waits_until_the_events_have_caught_up);
     TEST(a_connection_that_ends_while_it_is_behind_gets_its_last_response);
+    TEST(a_connection_that_has_lost_events_gets_no_later_response);
     return tap_done();
 }

@@ -81,6 +81,23 @@ static void what_comes_while_one_catches_up_is_told_in_its_turn(void)
     end();
 }
 
+static void a_watch_joins_no_replay_that_has_passed_its_first_event(void)
+{
+    const char *paths[] = { "/c", "/b", "/a", "/c" };
+
+    begin();
+    apply(paths, 4);
+    hurried = true;
+    IS(arm_since(1, 1, "/a", 1), FEED_LATER);
+    turn();
+    turn();
+    IS(arm_since(1, 2, "/b", 1), FEED_LATER);
+    hurried = false;
+    run();
+    OK(strstr(told(), "1@2: 2 changed /b; ") != NULL);
+    end();
+}
+
 static void an_owner_that_does_not_read_is_waited_for(void)
 {
     begin();
@@ -360,6 +377,7 @@ int main(void)
     TEST(a_watch_that_comes_back_hears_of_what_it_missed_then_ends_its_tag);
     TEST(void_batches_are_passed_over);
     TEST(what_comes_while_one_catches_up_is_told_in_its_turn);
+    TEST(a_watch_joins_no_replay_that_has_passed_its_first_event);
     TEST(an_owner_that_does_not_read_is_waited_for);
     TEST(a_review_ends_running_and_queued_snapshots);
     TEST(what_is_no_longer_kept_or_still_to_come_is_lagged);
