@@ -47,13 +47,6 @@
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.14.1</version>
-        <configuration>
-          <!-- Without a processor path, javac would look for tidelock.javac's plugin before it has compiled it. -->
-          <compilerArgs>
-            <arg>-processorpath</arg>
-            <arg>${project.build.sourceDirectory}</arg>
-          </compilerArgs>
-        </configuration>
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>

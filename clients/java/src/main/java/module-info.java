@@ -4,7 +4,6 @@ module tidelock {
     requires java.naming;
     requires msgpack.core;
     requires jdk.unsupported; // for msgpack-core, which cannot declare it
-    requires static jdk.compiler; // for tidelock.javac
     requires static org.junit.jupiter.api;
 
     exports tidelock;

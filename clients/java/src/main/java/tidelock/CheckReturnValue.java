@@ -5,8 +5,7 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Marks a method that only returns a changed copy. A statement that ignores the result does not compile if the library
- * is on javac's class path or processor path. IDEs and Error Prone report it too.
+ * Marks a method that only returns a changed copy. IDEs and Error Prone report a statement that ignores it.
  */
 @Documented
 @Target(ElementType.METHOD)
