@@ -289,6 +289,7 @@ static int session_refused(struct client_core *c, uint64_t now_ms, enum control 
     } else if (control == CONTROL_OPEN) {
         core_end(c, code);
     } else if (code == ERR_SESSION_EXPIRED || code == ERR_BAD_SECRET) {
+        if (c->control_asked[CONTROL_CLOSE]) return 0; /* its response follows */
         session_end_known(c);
         if (c->stage != CLIENT_READY) stage_ready(c, now_ms);
     } else {

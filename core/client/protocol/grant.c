@@ -58,6 +58,8 @@ static void on_checked(void *ctx, int code, const char *message,
 
     (void) message;
     g->check = 0;
+    if (g->core->session_over)
+        return; /* that is the cause of the loss, and not a deletion */
     if (code == ERR_NOT_ATTACHED) {
         g->core->wants_other = true;
     } else if (code != 0 || !rpc_is_true(rpc_member(result, "held"))) {

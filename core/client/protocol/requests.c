@@ -628,6 +628,12 @@ void request_answered(struct client_core *c, uint64_t now_ms, struct kept_reques
 
     CHECK(r->sent);
     request_unsend(c, r);
+    /* Only the response to `session.close` shows that the session's nodes are gone. */
+    if (of_session && code == ERR_SESSION_EXPIRED && c->control_asked[CONTROL_CLOSE]) {
+        c->end.maybe_done = true;
+        request_end(c, r, code, NULL, NULL);
+        return;
+    }
     if (of_session && code == ERR_SESSION_EXPIRED) {
         session_end_known(c); /* ends this one too */
         return;

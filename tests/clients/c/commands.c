@@ -358,6 +358,7 @@ static int keep(struct command *m, const char *key, struct grant *g, const char 
         g->watcher != NULL ? 0 : tl_lock_watch(client, &g->lock, NULL, NULL, &g->watcher);
 
     if (code == 0) grant_add(key, g);
+    else (void) tl_release_async(client, &g->lock, NULL, NULL);
     msgpack_pack_array(&m->out, item == NULL ? 2 : 3);
     put_text(&m->out, g->lock.path);
     msgpack_pack_uint64(&m->out, g->lock.token);

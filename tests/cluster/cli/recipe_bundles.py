@@ -178,7 +178,7 @@ def a_put_does_not_overwrite_a_concurrent_change():
         fails(CONFLICT, "another client", "recipe", "put", bundle(r=recipe(1)),
               "--servers", cluster.addresses)
     same(cluster.received("multi")[0][1][0],
-         [["set", "/tidelock/recipes/r", recipe(1).encode(), 6]])
+         [["check", "/tidelock/recipes/r"], ["set", "/tidelock/recipes/r", recipe(1).encode(), 6]])
 
 
 run()

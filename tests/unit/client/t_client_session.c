@@ -292,6 +292,46 @@ static void members_are_told_from_hello_and_from_notifications(void)
     close_core();
 }
 
+static void count_end(void *ends, int code)
+{
+    (void) code;
+    ++*(int *) ends;
+}
+
+static void a_grant_that_went_with_its_session_is_not_reported_as_deleted(void)
+{
+    struct buf b = { 0 };
+    int ends = 0;
+
+    open_core(TIMEOUT_MS);
+    struct client_grant *g = client_core_grant_watch(core, now, BYTES_LIT("/a"), 5, count_end, &ends);
+    const struct heard check = *newest(METHOD_GRANT_WATCH);
+
+    rpc_notification_begin(&b, "session_ended");
+    pack_array(&b, 1);
+    pack_uint(&b, SESSION);
+    IS(say(&b), 0);
+    IS(say_zxid(&check, 6), 0); /* without `held` */
+    IS(ends, 0);
+    client_grant_free(g);
+    close_core();
+}
+
+static void a_close_waits_for_its_own_response(void)
+{
+    open_core(TIMEOUT_MS);
+    (void) set(0);
+    const struct heard write = *newest(METHOD_SET);
+
+    client_core_close_session(core, now);
+    IS(say_error(&write, ERR_SESSION_EXPIRED), 0);
+    IS(ended[0].code, ERR_SESSION_EXPIRED);
+    OK(!client_core_session_over(core));
+    IS(say_zxid(newest(METHOD_SESSION_CLOSE), 1), 0);
+    OK(client_core_session_over(core));
+    close_core();
+}
+
 static void members_are_not_asked_for_where_nobody_listens(void)
 {
     open_core(0);
@@ -454,6 +494,8 @@ int main(void)
     TEST(a_session_of_the_wrong_shape_is_refused);
     TEST(once_its_cluster_was_met_a_stranger_is_only_left);
     TEST(members_are_told_from_hello_and_from_notifications);
+    TEST(a_grant_that_went_with_its_session_is_not_reported_as_deleted);
+    TEST(a_close_waits_for_its_own_response);
     TEST(members_are_not_asked_for_where_nobody_listens);
     TEST(a_list_of_members_of_the_wrong_shape_is_ignored);
     TEST(a_forerunners_session_is_closed_before_ours_is_opened);
