@@ -7,7 +7,7 @@ For each row and build, a new server runs under Valgrind's callgrind and perform
 operations. It runs alone, because a leader that is this slow would lose its leadership. The counts
 therefore omit replication messages, as well as the kernel and cache misses. The other threads
 flush the state on a timer, so their count rises on a slow machine. --keep DIR saves the profiles
-of the event loop.
+of the event loop. slow_clock.c keeps the server's time slices at their usual amount of work.
 """
 import argparse
 import glob
@@ -43,7 +43,11 @@ class Server:
                    "--log-segment-bytes", "16777216"]
         if zookeeper:
             command += ["--zookeeper", self.port]
-        self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL)
+        source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "slow_clock.c")
+        clock = self.dir + "/slow_clock.so"
+        subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-o", clock, source], check=True)
+        self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL,
+                                        env=dict(os.environ, LD_PRELOAD=clock))
 
     def stop(self) -> None:
         self.process.kill()
