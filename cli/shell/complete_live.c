@@ -8,7 +8,6 @@
 #include "cli/shell/complete.h"
 #include "cli/shell/path.h"
 #include "cli/common/shipped.h"
-#include "cli/recipe/recipe.h"
 #include "core/base/utf8.h"
 #include "lua/host/host.h"
 #include "lua/tools/tools.h"
@@ -214,15 +213,16 @@ static bool query_about(struct remote *r, const struct options *o, struct bytes 
 static bool find_about(const struct options *o, struct bytes recipe, struct bytes name,
                        struct buf *about)
 {
-    const struct recipe_shipped *s = recipe_find_shipped(recipe);
+    const struct recipe_shipped *s = RECIPES_SHIPPED;
     struct remote r;
 
     if (remote_open(&r, o, 0) != 0) return false;
     const bool found = query_about(&r, o, name, about);
 
     remote_close(&r);
-    return found || (s != NULL && host_about(recipe, bytes_of(s->source, s->len),
-                                             (struct host_beside){ 0 }, about, NULL));
+    while (s->name != NULL && !bytes_equal(recipe, bytes_str(s->name))) s++;
+    return found || (s->name != NULL && host_about(recipe, bytes_of(s->source, s->len),
+                                                   (struct host_beside){ 0 }, about, NULL));
 }
 
 /* `name` is RECIPE for its functions, or RECIPE.FUNCTION for its arguments. */

@@ -20,7 +20,7 @@
 -- "0.1.0". Of a time limit 0 is as short as can be, and tidelock.forever none.
 
 local _, shared <const> = ...
-local client <const>, native <const>, failure <const> = shared.client, shared.native, shared.failure
+local client <const>, native <const> = shared.client, shared.native
 local check <const>, check_optional <const> = shared.check, shared.check_optional
 local check_options <const>, accepts <const>, PLAIN <const> = shared.check_options, shared.accepts, shared.PLAIN
 local follow <const>, grants <const>, guards <const> = shared.follow, shared.grant, shared.guards
