@@ -141,6 +141,7 @@ rule("more acquisitions wait than a server allows, in order, and leave room for 
   end
   run(function() assert(assert(c:lock("/beside")):release()) end)
   assert(#ended == 0, ended[1])
+  assert(other:query("lock.state", { path = "/crowd" }).waiting < 4096, "no other call of the session could wait")
   scope:cancel()
   assert(first:release())
   run_until(function() return #ended == 4200 end)
