@@ -41,7 +41,8 @@ static struct bytes kept_acl(const struct event_acl_generation *g, const struct 
         count == 0 ? NULL
                    : bsearch(key, g->entries.ptr, count, sizeof *key, compare_entries);
 
-    return found == NULL ? (struct bytes){ 0 } : acl_of(g, found);
+    if (found == NULL) return (struct bytes){ 0 };
+    return acl_of(g, found);
 }
 
 struct bytes event_acl(const struct service *s, const struct event *e, uint64_t zxid)
