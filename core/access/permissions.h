@@ -35,7 +35,7 @@ struct permissions {
     uint32_t count, size;
     struct compiled_users known_users; /* owns the rules of `known` */
     uint64_t compilations, compiled_bytes;
-    uint64_t turn, compiled_before_turn; /* of permissions_must_wait() */
+    uint64_t turn, compiled_before_turn; /* of permissions_user_must_wait() */
     uint64_t waited_us;                  /* for the disk, in that turn */
     /* While a migration's step runs: its recipe's owner, or NULL. */
     const char *migrating_owner;
@@ -124,11 +124,9 @@ uint64_t permissions_compilation(struct permissions *r, uint64_t changed, uint64
 
 /* False if the next check for this principal must compile rules, which can take milliseconds. */
 bool permissions_are_compiled(struct permissions *r, uint64_t changed, uint64_t by);
-/* True if the principal's rules are large and not compiled, and the loop iteration `turn` has no time
+/* True if the user's rules are large and not compiled, and the loop iteration `turn` has no time
  * left for that. One change of a role can affect thousands of users, and the others must pass them.
  * Small rules have a higher limit. After long disk waits, it is true for all that need a read. */
-bool permissions_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,
-                           uint64_t by);
 bool permissions_user_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,
                                 const char *user);
 

@@ -109,16 +109,3 @@ bool permissions_user_must_wait(struct permissions *r, uint64_t turn, uint64_t c
     named->is_sized = true;
     return named->is_large;
 }
-
-bool permissions_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,
-                           uint64_t by)
-{
-    struct access_principal who;
-
-    enter_turn(r, turn);
-    if (r->waited_us >= TURN_DISK_US)
-        return by > PRINCIPAL_ADMIN && permissions_cached(r, changed, by) == NULL;
-    return r->compiled_bytes - r->compiled_before_turn >= TURN_RULES_BYTES &&
-           permissions_read_principal(r, by, &who) && !who.admin &&
-           permissions_user_must_wait(r, turn, changed, who.name);
-}

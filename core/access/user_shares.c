@@ -116,36 +116,7 @@ struct user_usage *user_ledger_entry(struct user_ledger *l, struct bytes name)
     if (u != NULL) return u;
     u = mem_zalloc(l->entry_bytes);
     memcpy(u->name, name.ptr, name.len);
-    list_init(&u->backlog);
-    list_init(&u->endings.backlog);
-    list_init(&u->cleanups.backlog);
-    list_init(&u->calls.backlog);
-    list_init(&u->helds.backlog);
-    list_init(&u->migrations.backlog);
     list_push(&l->all, &u->member);
     table_add(&l->by_name, &u->link, hash);
     return u;
-}
-
-void user_turns_push(struct user_turns *t, struct list *queue, struct list *item)
-{
-    if (t != NULL && t->queued == NULL) t->queued = item;
-    list_push(t == NULL || t->queued == item ? queue : &t->backlog, item);
-}
-
-void user_turns_remove(struct user_turns *t, struct list *queue, struct list *item)
-{
-    list_remove(item);
-    if (t == NULL || t->queued != item) return;
-    t->queued = list_empty(&t->backlog) ? NULL : t->backlog.next;
-    if (t->queued == NULL) return;
-    list_remove(t->queued);
-    list_push(queue, t->queued);
-}
-
-void user_turns_keep(struct user_turns *t, struct list *queue)
-{
-    if (t->queued == NULL) return;
-    list_remove(t->queued);
-    list_push(queue->next, t->queued); /* a ring: before the first */
 }

@@ -52,68 +52,6 @@ struct user_shares {
         uint64_t at_ms; /* of the latest hit */
         char user[ACCESS_NAME_MAX + 1]; /* of the latest hit */
     } hits[SHARE_KINDS];
-    struct active_user {
-        uint64_t user, until_ms;
-    } active[2]; /* the two users who were active last, the latest first (user_pace.h) */
-    struct slow_user {
-        uint64_t user, ended_ms, until_ms;
-    } slow[8]; /* users whose long work has paused all their queues (user_pace.h) */
-    uint64_t slow_until_ms;     /* the latest of them */
-    uint64_t long_ended_ms;     /* when anyone's long work last ended */
-    uint64_t passed_ms;         /* since this time, some queue has had long work twice */
-    uint64_t (*clock_ms)(void); /* the time within an iteration; may be NULL */
-    bool is_behind;             /* the server does not keep up with its peers */
-    bool had_very_long_work;    /* since the leader last reset this */
-    bool pausing; /* paused work waits for time to pass; the event loop clears it */
-};
-
-/* On the leader: what one user's work has added to a full disk (full_growth.h). */
-struct full_account {
-    uint64_t stored_bytes;  /* data and stored results, less what it has freed */
-    uint64_t tree_bytes;    /* nodes with their overhead, likewise */
-    uint64_t reserve_bytes; /* see struct tx */
-};
-
-/* The changes that one queue of work has added since the leader last had room for more. */
-struct unflushed {
-    uint64_t round; /* as the resolver counts those times */
-    uint64_t bytes, cells;
-    uint64_t large_number,
-        large_until_ms; /* of its latest large change, and how long that counts */
-};
-
-/* Of the queues that share a pause after large changes. */
-struct large_changes {
-    uint64_t count;
-    uint64_t recent_until_ms; /* the latest one may be unflushed until then */
-    uint64_t until_ms;        /* of the latest pause; 0: there was none */
-};
-
-struct user_pace { /* user_pace.h */
-    struct unflushed unflushed;
-    uint64_t paid_us;   /* the time at which the work so far is paid off */
-    uint64_t long_ms;   /* when its latest long work ended; 0: it had none */
-    uint64_t blamed;    /* for work of no user: the owner of its triggers; 0: none */
-    bool is_often_slow; /* it had other long work shortly before that */
-    bool paused;        /* the current pause is counted as a hit */
-};
-
-/* One user's items of a queue that all users share. Only one is in that queue, so users take turns. */
-struct user_turns {
-    struct list *queued; /* NULL: the user has no items */
-    struct list backlog;
-};
-
-/* `t` is NULL for an item without a user. */
-void user_turns_push(struct user_turns *t, struct list *queue, struct list *item);
-void user_turns_remove(struct user_turns *t, struct list *queue, struct list *item);
-/* The user's next item goes first. Use it until a turn's work is done, or cheap items would alternate
- * with another user's expensive ones. */
-void user_turns_keep(struct user_turns *t, struct list *queue);
-
-/* The fuel that one user has lately taken in a queue that is ordered by time. */
-struct user_allowance {
-    uint64_t until_ms, fuel;
 };
 
 /* What one user holds. The ledger's owner adds to `used` and subtracts from it. */
@@ -122,29 +60,7 @@ struct user_usage {
     struct list member; /* of user_ledger.all */
     char name[ACCESS_NAME_MAX + 1];
     uint64_t used[SHARE_KINDS];
-    /* Of a queue that all users share, a user takes only a few places. Its other work waits
-     * in the backlog and moves up as places become free. */
-    uint32_t queued;
-    struct list backlog;
-    uint64_t woken_yield,
-        woken_fuel;      /* when it last yielded in that queue, and its work since */
-    uint64_t held_fuel;  /* likewise, among held requests */
     uint64_t kept_bytes; /* on the leader: its part of the total of waiting calls */
-    struct user_turns endings, cleanups, migrations, calls, helds; /* on the leader */
-    struct user_allowance timer_allowance;                         /* on the leader */
-    struct user_allowance
-        awaited_allowance; /* on the leader, to find what its calls wait for */
-    uint64_t
-        yielding_timers; /* on the leader: its timers up to this order let others pass */
-    struct full_account full;
-    struct large_changes large_changes; /* on the leader */
-    uint64_t records_until;             /* on the leader: see pacing_count_records() */
-    struct unflushed awaited_unflushed; /* of the expiries that its calls wait for */
-    struct user_pace pace;              /* of its requests */
-    struct user_pace woken_pace;        /* of its woken calls, on the leader */
-    struct user_pace timer_pace;        /* of the timers of its recipes, on the leader */
-    /* Likewise of its migrations, its due sessions, and its sessions that end in steps. */
-    struct user_pace migration_pace, ending_paces[2];
 };
 
 struct user_ledger {

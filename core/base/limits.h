@@ -98,7 +98,6 @@
 #define USER_OUTPUT_BYTES_MAX    (64u << 20)
 #define USER_REQUESTS_PER_SECOND 200000u
 #define USER_WORK_PERCENT        50u /* only while other users are active */
-#define USER_READY_CALLS_MAX     LIMIT(8u, 2u) /* woken calls of one user ahead of another's */
 
 /* Messages. */
 #define RPC_BYTES_MAX      (REQUEST_BYTES_MAX + 4096u) /* one request with its envelope */

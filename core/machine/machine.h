@@ -76,8 +76,6 @@ enum {
     TURN_FUEL_MAX = SCRIPT_FUEL_MAX / 4,
     /* Ends a turn whose requests cost more than their fuel says: three ticks of the CPU clock. */
     TURN_CPU_MS_MAX = 30,
-    /* Ends a tick whose reads outside of transactions wait for the disk, which costs no fuel. */
-    TICK_WAIT_US_MAX = 10000,
     FUEL_OF_A_US = 100, /* what reads below the cache take of it */
 };
 

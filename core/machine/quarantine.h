@@ -44,8 +44,6 @@ struct work_clock {
     uint32_t stall_ms; /* work that takes longer is quarantined; 0: no limit */
     /* Called by quarantine_leave() for work that took at least WORK_SLOW_MS. May be NULL. */
     void (*slow)(struct work_clock *clock, const struct guarded_work *w, uint32_t cpu_ms);
-    /* The total time that recipes have taken beyond what their fuel explains. May be NULL. */
-    uint64_t (*slow_script_us)(void);
 };
 
 struct quarantine {

@@ -19,7 +19,7 @@
 
 #include "core/base/list.h"
 #include "core/replica/catch_up.h"
-#include "core/replica/fair.h"
+#include "core/replica/flows.h"
 #include "core/replica/frame.h"
 #include "core/replica/links.h"
 #include "core/replica/mirror_leases.h"
@@ -34,9 +34,6 @@ enum {
     SLOW_LINK_RESEND_MS = 1000, /* of an ask that may still be on its way */
     FORWARD_BYTES_AIM = 256 << 10, /* one frame of forwarded requests, one at least */
     FORWARDS_MAX = LIMIT(1024, 16), /* requests on their way that the leader has not taken */
-    /* Requests resolved in one turn. Their batch then leaves, and the followers and the disks
-     * work on it while the leader resolves the next. */
-    RESOLVE_MAX = LIMIT(600, 64),
     READ_GROUPS_MAX = 256, /* unconfirmed ones; about as many again can be confirmed */
     ASKS_MAX = 64 * NODES_MAX,
 };
@@ -46,7 +43,7 @@ enum {
 struct pending {
     struct list link;    /* in writes.all */
     struct list by_sent; /* in writes.sent */
-    struct fair_item turn; /* in writes.queue, until it is sent */
+    struct flow_item turn; /* in writes.queue, until it is sent */
     uint64_t tag;        /* the driver's */
     uint64_t flow;
     uint64_t wire_tag;   /* what the batch bears */
@@ -69,7 +66,7 @@ struct channel {
 };
 
 struct inbound { /* a forwarded request that waits for room in the open batch */
-    struct fair_item turn; /* in writes.queue */
+    struct flow_item turn; /* in writes.queue */
     uint32_t origin, tries;
     uint64_t tag;
     size_t len;
@@ -81,9 +78,10 @@ struct writes {
     struct list sent;       /* those sent in this reign, by their numbers */
     struct list *unsent;    /* in `sent`: the first to be sent (again); &sent = none */
     /* Of pending ones that were not sent in this reign; and, at a leader, of inbound ones. */
-    struct fair queue;
+    struct flows queue;
     bool probing;           /* the leader is silent: one frame, until it says how far it is */
-    uint32_t resolved;      /* in this turn */
+    struct flow *member;    /* its first request changes the members, and has its turn */
+    bool has_resolved;      /* since the origins were last told of room */
     struct ballot reign;    /* the reign that `number`s count in */
     uint64_t number_next;
     uint64_t channel;       /* the id of this numbering */
@@ -212,12 +210,13 @@ struct replica {
     struct paxos *paxos;
     struct paxos_output out; /* of the last step */
     struct machine machine;
+    struct scheduler *scheduler;
+    uint64_t estimated_us; /* of the resolvers before this one, for its own scheduler */
     struct resolver *resolver;
     struct queries queries;
     struct ballot reign;     /* started for this one; 0 = the resolver is stopped */
     struct replica_time time;
     uint64_t ticked_ms;
-    bool requests_had_turn; /* since the resolver's last tick */
     uint64_t stalled_until_ms; /* the end of the latest stall: see discount_stall() */
     uint32_t ticked_cpu_ms; /* the work clock at ticked_ms */
     uint64_t leaderless_ms;  /* since when no leader is known; 0 = one is */
@@ -300,15 +299,14 @@ void digests_tick(struct replica *r);
 /* The machine stands where it was loaded; the log knows as chosen what is up to `chosen`. */
 void replica_recall(struct replica *r, uint64_t chosen);
 
-void writes_init(struct writes *w, uint64_t boot);
+void writes_init(struct replica *r, uint64_t boot);
 void writes_fini(struct replica *r);
 void writes_turn(struct replica *r); /* forward what is at hand */
-void writes_turn_begin(struct replica *r);
-bool writes_resolve(struct replica *r);      /* leader: true when some were resolved */
+void writes_turn_end(struct replica *r); /* leader: tells origins that there is room again */
 void writes_prefetch_subtrees(struct replica *r);       /* leader: reads for those that were put off */
-bool writes_again(const struct replica *r);  /* some are left that might be resolved */
 bool writes_member_next(const struct replica *r, struct resolver_request *q);
 void writes_member_taken(struct replica *r); /* that one is resolved */
+void writes_member_put_off(struct replica *r); /* until flows_resume() */
 void writes_refuse(struct replica *r);       /* hopeless: answer those that never left */
 /* Submits a request without effect, unless one is pending. Once it is committed, the older
  * requests that are still pending are known to wait at the leader. */

@@ -160,7 +160,7 @@ void membership_tick(struct replica *r)
 
     if (m->has_resting && !reign_is_young(r)) {
         m->has_resting = false;
-        fair_wake(&r->writes.queue);
+        flows_resume(&r->writes.queue);
     }
     for (uint32_t i = 0; i < m->roster.count && m->seat.id == 0; i++) {
         const struct member *one = &m->roster.at[i];
@@ -323,7 +323,7 @@ bool membership_turn(struct replica *r)
     }
     if (must_rest(r, &q)) {
         r->membership.has_resting = true;
-        fair_rest(&r->writes.queue, 1);
+        writes_member_put_off(r);
         return true;
     }
     if (!take(r, &q)) return false;

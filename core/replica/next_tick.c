@@ -2,10 +2,6 @@
 
 #include "core/replica/internal.h"
 
-/* The delay between ticks while timers or expiries are overdue. A tick takes longer than this, so
- * ticks run back to back. */
-enum { BACKLOG_MS = 1 };
-
 static_assert(CALM_MS < STALL_MS, "a calm server is not taken for one that stood still");
 
 /* True if a request awaits a response, a call is waiting, or the resolver has a backlog. */
@@ -20,7 +16,6 @@ uint64_t replica_tick_within_ms(const struct replica *r)
     const uint64_t due_ms = paxos_due_ms(r->paxos);
     const struct resolver_stats s = resolver_stats(r->resolver);
 
-    if ((s.timers_backlog || s.plain_backlog) && !r->full.self) return BACKLOG_MS;
     if (is_waited_for(r, &s) || due_ms <= r->ticked_ms + TICK_MS) return TICK_MS;
     return due_ms - r->ticked_ms < CALM_MS ? due_ms - r->ticked_ms : CALM_MS;
 }

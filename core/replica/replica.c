@@ -239,18 +239,9 @@ static bool resolves(const struct replica *r)
            !r->machine.needs_migration;
 }
 
-/* What is due has a share of its own: requests alone may use up every turn. But it must not
- * prolong what requests wait for: a membership change needs a moment without open slots, and
- * congested links or a full window get only one tick for each turn in which requests could go. */
-static void tick_resolver(struct replica *r)
+static bool runs_background(const struct replica *r)
 {
-    resolver_turn(r->resolver);
-    if (!resolver_room(r->resolver)) return;
-    if (!membership_is_next(r) && (r->requests_had_turn || !links_hold_requests(r))) {
-        resolver_tick(r->resolver, resolver_now(r));
-        r->requests_had_turn = false;
-    }
-    membership_tick(r);
+    return has_quorum(r) && !r->full.self;
 }
 
 static void tick_paxos(struct replica *r)
@@ -258,12 +249,6 @@ static void tick_paxos(struct replica *r)
     replica_step(r, &(struct paxos_input){
                         .kind = PAXOS_IN_TICK,
                         .disk_us = r->io.disk_us == NULL ? 0 : r->io.disk_us(r->io.ctx) });
-}
-
-void replica_heartbeat(struct replica *r, struct replica_time time)
-{
-    if (paxos_role(r->paxos) != PAXOS_LEADING || !enter(r, time)) return;
-    if (paxos_due_ms(r->paxos) <= time.now_ms) tick_paxos(r);
 }
 
 void replica_tick(struct replica *r, struct replica_time time)
@@ -274,7 +259,10 @@ void replica_tick(struct replica *r, struct replica_time time)
     service_clock_step(&r->machine.clock, r->machine.clock_ms, time.now_ms, time.wall_ms,
                paxos_leader(r->paxos) != 0);
     tick_paxos(r);
-    if (resolves(r) && has_quorum(r) && !r->full.self) tick_resolver(r);
+    if (resolves(r) && runs_background(r)) {
+        resolver_poll(r->resolver, resolver_now(r));
+        if (!resolver_is_loading(r->resolver)) membership_tick(r);
+    }
     if (replica_hopeless(r)) {
         writes_refuse(r);
         reads_refuse(r);
@@ -446,13 +434,19 @@ bool replica_expects_more(const struct replica *r, uint64_t count)
     return r->io.more != NULL && r->io.more(r->io.ctx, (uint32_t)count);
 }
 
-/* A batch that has no more room leaves in any case. */
+/* A batch leaves in any case if it has no more room, or if the turn has no more time. */
 static bool propose_next(struct replica *r)
 {
     if (!resolver_has_batch(r->resolver) || !paxos_can_propose(r->paxos)) return false;
-    if (resolver_room(r->resolver) &&
+    if (resolver_room(r->resolver) && !scheduler_stage_is_over(r->scheduler, STAGE_LEADER) &&
         replica_expects_more(r, resolver_answers(r->resolver))) return false;
     return replica_propose(r, &(struct members){ 0 });
+}
+
+/* A membership change needs a moment without open slots. */
+static bool may_resolve(const struct replica *r)
+{
+    return resolver_room(r->resolver) && !membership_is_next(r) && !links_hold_requests(r);
 }
 
 void replica_turn(struct replica *r, struct replica_time time)
@@ -465,7 +459,6 @@ void replica_turn(struct replica *r, struct replica_time time)
     if (r->reign.round == 0 && paxos_role(r->paxos) == PAXOS_LEADING) reign_open(r);
     catch_up_turn(r);
     mirror_leases_turn(r);
-    writes_turn_begin(r);
     writes_turn(r);
     levels_migrate(r);
     if (resolves(r)) {
@@ -476,11 +469,12 @@ void replica_turn(struct replica *r, struct replica_time time)
             do {
                 /* This is never held, because all read rounds wait for it. */
                 if (!membership_is_next(r)) resolver_lift_marks(r->resolver);
-                if (links_hold_requests(r)) continue;
-                r->requests_had_turn = r->requests_had_turn || resolver_room(r->resolver);
-                writes_resolve(r);
+                if (resolver_has_work(r->resolver) && may_resolve(r))
+                    resolver_run(r->resolver, resolver_now(r), !runs_background(r));
             } while (propose_next(r));
         } while (resolves(r) && membership_turn(r));
+        resolver_turn_end(r->resolver);
+        writes_turn_end(r);
         mirror_leases_turn(r); /* for the writes that were just put off */
     }
     reads_turn(r);
@@ -493,8 +487,10 @@ bool replica_again(const struct replica *r)
     if (r->stopped) return false;
     if (snapshots_again(&r->snapshots) || catch_up_again(r)) return true;
     if (paxos_can_advance(r->paxos) || r->levels.migrates) return true;
-    return resolves(r) && (resolver_is_tired(r->resolver) || writes_again(r) ||
-                           resolver_prefetch_subtrees(r->resolver));
+    if (!resolves(r)) return false;
+    if (resolver_is_loading(r->resolver) || resolver_prefetch_subtrees(r->resolver)) return true;
+    if (resolver_lifts_marks(r->resolver) && resolver_room(r->resolver)) return !membership_is_next(r);
+    return resolver_has_work(r->resolver) && may_resolve(r);
 }
 
 /* --- life --- */
@@ -534,7 +530,7 @@ int replica_load(struct replica *r)
                                               r->config.limits, r->config.access,
                                               r->config.denials, r->config.shares,
                                               &r->quarantine, r->config.container_delay_ms,
-                                              r->config.unflushed_bytes_max };
+                                              r->config.unflushed_bytes_max, r->scheduler };
     int code = machine_init(&r->machine, r->config.applied);
 
     if (code == 0) quotas_preload(&r->machine.applied->view);
@@ -548,11 +544,29 @@ int replica_load(struct replica *r)
 void replica_unload(struct replica *r)
 {
     if (r->resolver != NULL) {
+        r->estimated_us += resolver_estimated_us(r->resolver);
         resolver_free(r->resolver);
         queries_fini(&r->queries);
     }
     r->resolver = NULL;
     machine_fini(&r->machine);
+}
+
+static uint64_t estimated_clock(void *ctx)
+{
+    const struct replica *r = ctx;
+
+    return r->time.now_ms * 1000 + r->estimated_us + resolver_estimated_us(r->resolver);
+}
+
+static struct scheduler *own_scheduler(struct replica *r)
+{
+    const struct user_shares *shares = r->config.shares;
+
+    return scheduler_new(&(struct scheduler_config){
+        .ctx = r,
+        .now_us = estimated_clock,
+        .work_percent = shares == NULL ? NULL : &shares->max[SHARE_WORK] });
 }
 
 static struct replica *alloc(const struct replica_config *config, struct replica_time time)
@@ -567,7 +581,8 @@ static struct replica *alloc(const struct replica_config *config, struct replica
     r->time = time;
     r->ticked_ms = time.now_ms;
     r->leaderless_ms = time.now_ms;
-    writes_init(&r->writes, config->boot);
+    r->scheduler = config->scheduler != NULL ? config->scheduler : own_scheduler(r);
+    writes_init(r, config->boot);
     reads_init(&r->reads);
     mirror_leases_init(r);
     install_init(r);
@@ -650,6 +665,7 @@ void replica_free(struct replica *r)
     reads_fini(&r->reads);
     holders_fini(&r->mirrors.holders);
     replica_unload(r);
+    if (r->config.scheduler == NULL) scheduler_free(r->scheduler);
     paxos_free(r->paxos);
     buf_fini(&r->frame);
     buf_fini(&r->batch);

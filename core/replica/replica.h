@@ -187,9 +187,6 @@ bool replica_speaks(struct replica *r, uint32_t node, uint32_t newest);
 
 /* Inputs. */
 void replica_tick(struct replica *r, struct replica_time time);
-/* Between ticks that are late: a leader sends its heartbeat if that is due. Other replicas do
- * nothing, because a heartbeat may be waiting unread. */
-void replica_heartbeat(struct replica *r, struct replica_time time);
 /* False when the bytes are no frame: the driver closes that connection. */
 bool replica_receive(struct replica *r, struct replica_time time, struct replica_peer from,
                      struct bytes frame);
@@ -204,7 +201,7 @@ bool replica_again(const struct replica *r);
 
 /* Requests of local clients. `request` is copied. A code at once means: not taken
  * (ERR_BUSY, ERR_NO_QUORUM, ERR_DISK_FULL), and no answer will come. Those of one flow are
- * resolved in the order in which they come, flows take turns (fair.h). */
+ * resolved in the order in which they come, flows take turns (flows.h). */
 int replica_submit(struct replica *r, struct replica_time time, uint64_t tag, uint64_t flow,
                    struct bytes request);
 /* A strong read. `session` != 0 renews that session too: then ERR_SESSION_EXPIRED may be the

@@ -12,8 +12,6 @@
 
 enum {
     SLOT_BITS = 16,
-    FUEL_OF_A_REQUEST = 500, /* as much work as a request without a script */
-    BYTES_OF_A_REQUEST = 8 << 10, /* each so many bytes count as one more request in a turn */
     CHANNEL_BITS = 24, /* numberings of one start of a server; the start stands above */
     FORWARD_BYTES_ACKED = 16 << 10, /* a frame of this size is acknowledged on arrival */
     /* What one origin may have in the leader's queue: all that it can have pending, and as much from
@@ -28,6 +26,8 @@ enum {
 
 static_assert(PENDING_COUNT_MAX <= 1u << SLOT_BITS, "a wire tag has room for the slot");
 
+static enum step_result resolve_first(struct work_source *source);
+
 static struct pending *pending_of(struct list *link)
 {
     return CONTAINER_OF(link, struct pending, link);
@@ -40,12 +40,14 @@ static struct pending *sent_of(struct list *link)
 
 /* A wire tag is unique over restarts, since a batch of an earlier life may still be applied:
  * boot in the top 16 bits, a generation in the middle, the slot below. */
-void writes_init(struct writes *w, uint64_t boot)
+void writes_init(struct replica *r, uint64_t boot)
 {
+    struct writes *w = &r->writes;
+
     list_init(&w->all);
     list_init(&w->sent);
     list_init(&w->spares);
-    fair_init(&w->queue);
+    flows_init(&w->queue, r->scheduler, resolve_first);
     w->unsent = &w->sent;
     w->number_next = 1;
     w->acked = 1;
@@ -69,27 +71,38 @@ static void inbound_free(struct writes *w, struct inbound *in)
     free(in);
 }
 
+static void queue_remove(struct writes *w, struct flow_item *item)
+{
+    if (!flow_item_is_queued(item)) return;
+    if (item->flow == w->member && item == flow_first(item->flow)) {
+        flows_wake(&w->queue, w->member);
+        w->member = NULL;
+    }
+    flows_remove(&w->queue, item);
+}
+
+/* Only a leader's flows are sources of the scheduler. */
+static void queue_push(struct replica *r, uint32_t origin, uint64_t flow, struct flow_item *item)
+{
+    flows_push(&r->writes.queue, origin, flow, item, r->reign.round != 0);
+}
+
 /* Those of others only: they have no place of their own but the queue. */
 static void inbox_clear(struct replica *r)
 {
     struct writes *w = &r->writes;
 
-    fair_wake(&w->queue);
-    fair_resume(&w->queue);
-    LIST_EACH(at, &w->all)
-    {
-        if (fair_holds(&pending_of(at)->turn)) fair_remove(&w->queue, &pending_of(at)->turn);
-    }
+    LIST_EACH(at, &w->all) queue_remove(w, &pending_of(at)->turn);
     while (w->queue.count > 0) {
-        struct inbound *in = CONTAINER_OF(fair_first(&w->queue), struct inbound, turn);
+        struct inbound *in = CONTAINER_OF(flows_next(&w->queue), struct inbound, turn);
 
-        fair_remove(&w->queue, &in->turn);
+        queue_remove(w, &in->turn);
         inbound_free(w, in);
     }
     LIST_EACH(at, &w->all)
     {
         struct pending *p = pending_of(at);
-        if (p->number == 0) fair_push(&w->queue, r->self, p->flow, &p->turn);
+        if (p->number == 0) queue_push(r, r->self, p->flow, &p->turn);
     }
 }
 
@@ -100,11 +113,11 @@ void writes_fini(struct replica *r)
     inbox_clear(r);
     LIST_EACH_SAFE(at, after, &w->all)
     {
-        if (fair_holds(&pending_of(at)->turn)) fair_remove(&w->queue, &pending_of(at)->turn);
+        queue_remove(w, &pending_of(at)->turn);
         free(pending_of(at));
     }
     LIST_EACH_SAFE(at, after, &w->spares) free(pending_of(at));
-    fair_fini(&w->queue);
+    flows_fini(&w->queue);
     free(w->slots);
     free(w->slots_free);
 }
@@ -165,8 +178,7 @@ static void pending_add(struct replica *r, uint64_t tag, uint64_t flow, struct b
     w->bytes += p->len;
     list_init(&p->by_sent);
     list_push(&w->all, &p->link);
-    fair_push(&w->queue, r->self, flow, &p->turn);
-    if (!request_is_call(request)) fair_hurry(&w->queue, &p->turn);
+    queue_push(r, r->self, flow, &p->turn);
 }
 
 static void pending_drop(struct writes *w, struct pending *p)
@@ -174,7 +186,7 @@ static void pending_drop(struct writes *w, struct pending *p)
     uint32_t slot = (uint32_t) (p->wire_tag & ((1u << SLOT_BITS) - 1));
 
     if (w->unsent == &p->by_sent) w->unsent = p->by_sent.next;
-    if (fair_holds(&p->turn)) fair_remove(&w->queue, &p->turn);
+    queue_remove(w, &p->turn);
     list_remove(&p->by_sent);
     list_remove(&p->link);
     w->slots[slot] = NULL;
@@ -323,11 +335,11 @@ static void reign_enter(struct replica *r)
     {
         struct pending *p = pending_of(at);
 
-        if (fair_holds(&p->turn)) fair_remove(&w->queue, &p->turn);
+        queue_remove(w, &p->turn);
         list_remove(&p->by_sent);
         p->number = 0;
         shorten_limit(r, p);
-        fair_push(&w->queue, r->self, p->flow, &p->turn);
+        queue_push(r, r->self, p->flow, &p->turn);
     }
     w->unsent = &w->sent;
 }
@@ -341,21 +353,12 @@ static struct frame forward_frame(const struct replica *r, enum frame_kind kind,
                            .number = number };
 }
 
-/* Whose turn it is gets the next number. */
-static struct pending *number_next(struct writes *w, uint64_t cost)
+static void give_number(struct writes *w, struct pending *p)
 {
-    struct pending *p = CONTAINER_OF(fair_first(&w->queue), struct pending, turn);
-
-    fair_end(&w->queue, cost);
+    queue_remove(w, &p->turn);
     p->number = w->number_next++;
     p->exposed = true;
     list_push(&w->sent, &p->by_sent);
-    return p;
-}
-
-static size_t first_len(const struct writes *w)
-{
-    return CONTAINER_OF(fair_first(&w->queue), struct pending, turn)->len;
 }
 
 /* What is new comes behind what is to be sent again, while the leader keeps up. */
@@ -365,8 +368,9 @@ static void take_turns(struct writes *w, uint64_t count_max)
 
     while (w->queue.count > 0 && bytes < FORWARD_BYTES_AIM &&
            w->number_next - w->acked < count_max) {
-        struct pending *p = number_next(w, 1 + first_len(w) / BYTES_OF_A_REQUEST);
+        struct pending *p = CONTAINER_OF(flows_next(&w->queue), struct pending, turn);
 
+        give_number(w, p);
         bytes += p->len;
         if (w->unsent == &w->sent) w->unsent = &p->by_sent;
     }
@@ -481,7 +485,7 @@ void writes_turn(struct replica *r)
 
     if (leader == 0) return;
     if (ballot_cmp(r->writes.reign, paxos_ballot(r->paxos)) != 0) reign_enter(r);
-    if (leader == r->self) return; /* writes_resolve() takes them */
+    if (leader == r->self) return; /* the scheduler takes them */
     if (!holds_new(r) && !r->machine.needs_migration) forward(r, leader);
 }
 
@@ -512,16 +516,16 @@ static void tell_next(struct replica *r, uint32_t to, bool again)
     replica_send(r, node_bit(to), 0);
 }
 
-static void inbox_add(struct writes *w, uint32_t origin, uint64_t tag, uint64_t flow,
+static void inbox_add(struct replica *r, uint32_t origin, uint64_t tag, uint64_t flow,
                       struct bytes request)
 {
+    struct writes *w = &r->writes;
     struct inbound *in = mem_alloc(sizeof *in + request.len);
     struct channel *c = &w->channels[origin - 1];
 
     *in = (struct inbound){ .origin = origin, .tag = tag, .len = request.len };
     memcpy(in->request, request.ptr, request.len);
-    fair_push(&w->queue, origin, flow, &in->turn);
-    if (!request_is_call(request)) fair_hurry(&w->queue, &in->turn);
+    queue_push(r, origin, flow, &in->turn);
     c->count++;
     c->bytes += request.len;
 }
@@ -562,7 +566,7 @@ void writes_forward_came(struct replica *r, uint32_t from, const struct frame *f
         if (number != c->next) continue;
         c->starved = !inbox_room(c, request.len);
         if (c->starved) break;
-        inbox_add(&r->writes, from, tag, flow, request);
+        inbox_add(r, from, tag, flow, request);
         c->next++;
     }
     /* A repeated frame means that the origin does not know how far this side is; a gap, that
@@ -585,130 +589,104 @@ static void feed_starved(struct replica *r)
     }
 }
 
-static bool may_resolve(const struct replica *r)
+static struct pending *own_first(const struct replica *r, const struct flow *flow)
 {
-    return r->writes.resolved < RESOLVE_MAX && resolver_room(r->resolver) &&
-           !membership_is_next(r);
+    return flow->origin == r->self ? CONTAINER_OF(flow_first(flow), struct pending, turn) : NULL;
 }
 
-void writes_turn_begin(struct replica *r)
+static struct inbound *inbound_first(const struct flow *flow)
 {
-    r->writes.resolved = 0;
-    fair_resume(&r->writes.queue);
+    return CONTAINER_OF(flow_first(flow), struct inbound, turn);
 }
 
-bool writes_again(const struct replica *r)
+static struct resolver_request request_first(const struct replica *r, const struct flow *flow)
 {
-    if (resolver_lifts_marks(r->resolver) && resolver_room(r->resolver)) {
-        return !membership_is_next(r);
-    }
-    return r->writes.resolved >= RESOLVE_MAX && r->writes.queue.count > 0;
+    const struct pending *p = own_first(r, flow);
+
+    if (p != NULL)
+        return (struct resolver_request){ r->self, p->wire_tag, bytes_of(p->request, p->len), p->tries };
+    const struct inbound *in = inbound_first(flow);
+
+    return (struct resolver_request){ in->origin, in->tag, bytes_of(in->request, in->len), in->tries };
 }
 
-/* 0, or the code with which resolver_try() requires it to come again. */
-static int resolve(struct replica *r, const struct resolver_request *q)
-{
-    struct resolver_time now = { r->time.now_ms, r->time.wall_ms };
-    int code = resolver_try(r->resolver, q, now);
-
-    if (code == ERR_PENDING || code == ERR_RESTING) return code;
-    if (code != 0) resolver_refuse(r->resolver, q, now, code);
-    return 0;
-}
-
-static bool is_own(const struct replica *r, const struct fair_item *item)
-{
-    return item->flow->origin == r->self;
-}
-
-/* Whoever's turn it is. */
-static struct resolver_request request_first(const struct replica *r)
-{
-    struct fair_item *item = fair_first(&r->writes.queue);
-
-    if (is_own(r, item)) {
-        const struct pending *p = CONTAINER_OF(item, struct pending, turn);
-
-        return (struct resolver_request){ r->self, p->wire_tag,
-                                          bytes_of(p->request, p->len), p->tries };
-    }
-    const struct inbound *in = CONTAINER_OF(item, struct inbound, turn);
-
-    return (struct resolver_request){ in->origin, in->tag, bytes_of(in->request, in->len),
-                                      in->tries };
-}
-
-static void request_taken(struct replica *r, uint64_t cost)
+/* The flow ends with its last request. */
+static void request_taken(struct replica *r, struct flow *flow)
 {
     struct writes *w = &r->writes;
-    struct fair_item *item = fair_first(&w->queue);
+    struct pending *p = own_first(r, flow);
 
-    if (is_own(r, item)) {
-        (void)number_next(w, cost);
-    } else {
-        fair_end(&w->queue, cost);
-        inbound_free(w, CONTAINER_OF(item, struct inbound, turn));
+    w->has_resolved = true;
+    if (p != NULL) {
+        give_number(w, p);
+        return;
     }
+    struct inbound *in = inbound_first(flow);
+
+    queue_remove(w, &in->turn);
+    inbound_free(w, in);
 }
 
 /* It comes again, before all others of its flow. */
-static void request_put_off(struct replica *r, uint64_t cost)
+static void request_put_off(struct replica *r, struct flow *flow)
 {
-    struct fair_item *item = fair_first(&r->writes.queue);
-
-    if (is_own(r, item)) {
-        CONTAINER_OF(item, struct pending, turn)->tries++;
-    } else {
-        CONTAINER_OF(item, struct inbound, turn)->tries++;
-    }
-    fair_rest(&r->writes.queue, cost);
+    if (own_first(r, flow) != NULL) own_first(r, flow)->tries++;
+    else inbound_first(flow)->tries++;
+    flows_put_off(&r->writes.queue, flow);
 }
 
-bool writes_resolve(struct replica *r)
+/* The step of a flow. A change of the members stops all other work until membership_turn() takes it. */
+static enum step_result resolve_first(struct work_source *source)
 {
-    struct writes *w = &r->writes;
-    bool some = false;
+    struct flow *flow = CONTAINER_OF(source, struct flow, source);
+    struct replica *r = CONTAINER_OF(flow->all, struct replica, writes.queue);
+    const struct resolver_request q = request_first(r, flow);
+    const struct resolver_time now = { r->time.now_ms, r->time.wall_ms };
 
-    for (; fair_first(&w->queue) != NULL && may_resolve(r); some = true) {
-        if (resolver_awaits_apply(r->resolver)) break;
-        struct resolver_request q = request_first(r);
-        uint64_t fuel = resolver_fuel(r->resolver);
-        const int code = resolve(r, &q);
-
-        if (code == ERR_RESTING) {
-            fair_pause(&w->queue);
-            continue;
-        }
-        const uint64_t cost = 1 + (resolver_fuel(r->resolver) - fuel) / FUEL_OF_A_REQUEST +
-                              q.request.len / BYTES_OF_A_REQUEST;
-
-        w->resolved++;
-        if (code == 0) {
-            request_taken(r, cost);
-        } else {
-            request_put_off(r, cost);
-        }
+    if (request_is_member(q.request)) {
+        r->writes.member = flow;
+        resolver_interrupt(r->resolver);
+        return STEP_DONE;
     }
-    resolver_end_requests(r->resolver);
-    if (some) feed_starved(r);
-    return some;
+    const int code = resolver_try(r->resolver, &q, now);
+
+    source->user = resolver_step_user(r->resolver);
+    if (code == ERR_PENDING) {
+        request_put_off(r, flow);
+        return STEP_DONE;
+    }
+    if (code != 0) resolver_refuse(r->resolver, &q, now, code);
+    request_taken(r, flow);
+    return STEP_MORE;
+}
+
+void writes_turn_end(struct replica *r)
+{
+    if (r->writes.has_resolved) feed_starved(r);
+    r->writes.has_resolved = false;
 }
 
 void writes_prefetch_subtrees(struct replica *r)
 {
-    if (resolver_prefetch_subtree(r->resolver)) fair_wake(&r->writes.queue);
+    if (resolver_prefetch_subtree(r->resolver)) flows_resume(&r->writes.queue);
 }
 
 bool writes_member_next(const struct replica *r, struct resolver_request *q)
 {
-    if (fair_first(&r->writes.queue) == NULL) return false;
-    *q = request_first(r);
-    return request_is_member(q->request);
+    if (r->writes.member == NULL) return false;
+    *q = request_first(r, r->writes.member);
+    return true;
 }
 
 void writes_member_taken(struct replica *r)
 {
-    request_taken(r, 1);
+    request_taken(r, r->writes.member);
+}
+
+void writes_member_put_off(struct replica *r)
+{
+    flows_put_off(&r->writes.queue, r->writes.member);
+    r->writes.member = NULL;
 }
 
 void writes_leader_lost(struct replica *r)
@@ -723,7 +701,7 @@ static void check_queue(const struct replica *r)
     uint64_t inbound = 0, own = 0;
 
     for (uint32_t i = 0; i < NODES_MAX; i++) inbound += w->channels[i].count;
-    LIST_EACH(at, &w->all) own += fair_holds(&pending_of(at)->turn);
+    LIST_EACH(at, &w->all) own += flow_item_is_queued(&pending_of(at)->turn);
     CHECK(w->queue.count == own + inbound);
 }
 
@@ -737,7 +715,7 @@ void writes_check(const struct replica *r)
         const struct pending *p = pending_of(at);
 
         CHECK(pending_find(w, p->wire_tag) == p);
-        CHECK((p->number == 0) == fair_holds(&p->turn));
+        CHECK((p->number == 0) == flow_item_is_queued(&p->turn));
         count++;
         bytes += p->len;
     }

@@ -1,5 +1,5 @@
 /* background.h -- isolates the items of work that the leader starts itself: the end of a session,
- * the expiry of a node, a step of a timer, a migration or the ACL upgrade.
+ * the expiry of a node, a step of a timer or a migration, or the retry of a cleanup.
  *
  * The cause of such work is in the replicated state, so whatever goes wrong with an item goes wrong
  * on every leader. An item is skipped if its transaction cannot be committed, or if it has crashed

@@ -1,7 +1,7 @@
-/* Nodes that expire: the 't' cells are their order, and expires_first of the tally says when to
- * look, so that a leader keeps nothing of them in memory and looks for none in vain. */
-#include "core/base/check.h"
 #include "core/resolver/expiring.h"
+
+#include "core/base/check.h"
+#include "core/kv/pause.h"
 #include "core/resolver/inside.h"
 #include "core/tree/containers.h"
 #include "core/tree/path.h"
@@ -9,51 +9,124 @@
 
 static const struct asker nobody = { 0 };
 
-enum kv_step expiring_next(struct resolver *r, struct bytes from, struct buf *key)
-{
-    const uint64_t slow_us = kv_slow_seeks_us(&r->pending.view);
-    const enum kv_step step =
-        kv_seek_step(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, 0, key);
+enum expiry_step { EXPIRY_DONE, EXPIRY_MORE, EXPIRY_PUT_OFF };
 
-    r->fuel += step == KV_PAUSED ? TURN_FUEL_MAX : (kv_slow_seeks_us(&r->pending.view) - slow_us) * FUEL_OF_A_US;
-    return step;
+static void expire_next(struct resolver *r, struct work *w);
+
+void expiring_init(struct expiring *e, uint64_t seed)
+{
+    *e = (struct expiring){ 0 };
+    for (int i = 0; i < EXPIRY_QUEUES; i++) work_init(&e->work[i], expire_next);
+    kv_overlay_init(&e->locks, NULL, seed);
 }
 
-/* The one that expires first. What expired up to expires_first is gone: to begin behind it
- * spares a walk over what was deleted. */
-static enum kv_step first_expiring(struct resolver *r, struct buf *key)
+static void rewind_queues(struct expiring *e)
 {
-    uint8_t room[KV_ID_KEY_BYTES];
-    const struct bytes from = r->expiry_skipped.len > 0
-                                  ? buf_bytes(&r->expiry_skipped)
-                                  : kv_id_key(room, 't', r->tally.expires_first);
-
-    return expiring_next(r, from, key);
+    for (int i = 0; i < EXPIRY_QUEUES; i++) buf_fini(&e->skipped[i]);
 }
 
-/* Overtaking is not paced, so an expiry whose paths are expensive to match keeps its place. */
-bool node_may_fire_triggers(struct resolver *r, struct bytes path)
+void expiring_clear(struct expiring *e)
 {
-    const struct binding *b = binding_next(r, NULL, path, HEARS_FOLLOWERS);
-
-    return b != NULL || r->match_steps > MATCH_STEPS_SLOW;
-}
-
-/* An expiry also deletes the containers that it empties, and attached nodes. */
-static bool expiry_may_fire_triggers(struct resolver *r)
-{
-    tx_finish(&r->tx);
-    for (size_t at = 0; at < r->tx.ops.len;) {
-        const struct op op = event_op_at(&r->tx.ops, &at);
-
-        if (event_is_told(&op) && node_may_fire_triggers(r, op.path)) return true;
+    for (int i = 0; i < EXPIRY_QUEUES; i++) {
+        work_remove(&e->work[i]);
+        e->tries[i] = 0;
     }
-    return false;
+    kv_overlay_clear(&e->locks);
+    rewind_queues(e);
+    buf_fini(&e->hastened);
+    e->retry_ms = 0;
 }
+
+void expiring_fini(struct expiring *e)
+{
+    expiring_clear(e);
+    kv_overlay_fini(&e->locks);
+}
+
+void expiring_resume(struct resolver *r)
+{
+    rewind_queues(&r->expiring);
+    buf_clear(&r->expiring.hastened);
+    expiring_poll(r);
+}
+
+static uint64_t deadline_of(const struct buf *key)
+{
+    return get_u64_be(key->ptr + 1);
+}
+
+static void key_set(struct buf *to, const struct buf *key)
+{
+    buf_clear(to);
+    buf_put_bytes_raw(to, buf_bytes(key));
+}
+
+/* --- the queue of locks --- */
+
+/* Returns the node's deadline. 0: it has none, and was not added. */
+static uint64_t lock_add(struct resolver *r, struct bytes path)
+{
+    struct buf key = { 0 };
+    struct node n;
+
+    if (!node_find(&r->pending.view, path, &n) || n.expires == 0) return 0;
+    node_expiry_key(&key, n.expires, path);
+    kv_put(&r->expiring.locks, buf_bytes(&key), BYTES_LIT(""), 0);
+    buf_fini(&key);
+    return n.expires;
+}
+
+/* Replaces a hint, whose node may have been renewed or deleted since. True: it was still right. */
+static bool lock_refresh(struct resolver *r, const struct buf *key)
+{
+    kv_delete(&r->expiring.locks, buf_bytes(key), 0);
+    return lock_add(r, node_expiry_key_path(buf_bytes(key))) == deadline_of(key);
+}
+
+/* Most locks are released long before their deadline. Each new hint therefore pays for a look at
+ * the two oldest, which keeps the queue within a small multiple of the existing nodes. */
+static void lock_note(struct resolver *r, struct bytes path)
+{
+    struct buf key = { 0 };
+    struct kv_change oldest;
+
+    if (lock_add(r, path) == 0) return;
+    for (int i = 0; i < 2 && r->expiring.locks.count > 1; i++) {
+        CHECK(kv_overlay_step(&r->expiring.locks, &(const struct list *){ NULL }, &oldest));
+        buf_clear(&key);
+        buf_put_bytes_raw(&key, oldest.key);
+        (void) lock_refresh(r, &key);
+    }
+    buf_fini(&key);
+}
+
+void expiring_note_awaited(struct resolver *r, struct bytes path)
+{
+    if (r->tally.expires_first != UINT64_MAX) lock_note(r, path);
+}
+
+/* A lock delay is a TTL node that replaces a deleted node (NODE_LINGERS). */
+void expiring_note_commit(struct resolver *r, struct bytes ops)
+{
+    struct reader left = reader_of(ops);
+    struct bytes deleted = { 0 };
+    struct op op;
+
+    if (r->tally.deadline_zxid != r->zxid) return;
+    while (reader_left(&left) > 0) {
+        CHECK(op_decode_valid(&left, &op) == 0);
+        if (op.kind == OP_DELETE) deleted = op.path;
+        if (op.kind == OP_CREATE &&
+            (op.life == NODE_LEASED || (op.life == NODE_TTL && bytes_equal(op.path, deleted))))
+            lock_note(r, op.path);
+    }
+}
+
+/* --- one node --- */
 
 /* One transaction of its own, so that each is found in the log by its zxid. False: it waits for a
- * recall, or must not overtake. */
-static bool node_expire(struct resolver *r, struct bytes path, enum expiry_place place)
+ * recall. */
+static bool node_expire(struct resolver *r, struct bytes path)
 {
     struct node n;
 
@@ -64,62 +137,86 @@ static bool node_expire(struct resolver *r, struct bytes path, enum expiry_place
         is_record ? containers_deferred_directory(path, &n).len == 0 : node_is_container(&n);
 
     tx_expire(&r->tx, path);
-    const bool stays = place == OVERTAKES && expiry_may_fire_triggers(r);
-
-    if (place != OVERTAKES) MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
-    txn_spend_ending(r);
+    MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
     if (is_put_off(r)) return true;
-    if (stays) return false;
-    r->expiry_awaits_recall = txn_awaits_recall(r);
-    if (r->expiry_awaits_recall) return false;
+    if (txn_awaits_recall(r)) return false;
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return true;
 }
 
-bool node_try(struct resolver *r, struct bytes key, struct buf *skipped, enum expiry_place place)
+/* The key of a node that fails or waits for a recall goes to `skipped`. */
+static enum expiry_step node_try(struct resolver *r, const struct buf *key, struct buf *skipped,
+                                 enum expiry_queue queue)
 {
-    struct guarded_work work = background_work("expiry", node_expiry_key_path(key));
+    struct guarded_work work = background_work("expiry", node_expiry_key_path(buf_bytes(key)));
     int code = background_enter(r, &work);
     bool awaits_recall = false;
 
-    try_begin_due(r, place == OVERTAKES ? DUE_OVERTAKING : DUE_EXPIRY, key);
+    try_begin(r, r->expiring.tries[queue]);
     if (code == 0) {
-        awaits_recall = !node_expire(r, work.path, place);
+        awaits_recall = !node_expire(r, work.path);
         code = background_leave(r, &work);
     }
-    if (code != 0 || awaits_recall) {
-        buf_clear(skipped);
-        buf_put_bytes_raw(skipped, key);
-    }
-    if (code != 0 && r->expiry_retry_ms == 0) r->expiry_retry_ms = r->now_ms + BACKGROUND_RETRY_MS;
-    return !try_end_due(r);
+    if (code != 0 || awaits_recall) key_set(skipped, key);
+    if (code != 0 && r->expiring.retry_ms == 0)
+        r->expiring.retry_ms = r->now_ms + BACKGROUND_RETRY_MS;
+    return try_end(r) ? EXPIRY_PUT_OFF : EXPIRY_MORE;
 }
 
-enum { HASTENING_NODES_MAX = 64 }; /* that one tick looks at */
+/* --- steps --- */
+
+static enum expiry_step step_locks(struct resolver *r, struct buf *key)
+{
+    struct buf *skipped = &r->expiring.skipped[EXPIRY_LOCKS];
+
+    if (r->expiring.locks.count == 0) return EXPIRY_DONE;
+    key_set(key, skipped);
+    if (!kv_next(&r->expiring.locks.view, BYTES_LIT("t"), key) || deadline_of(key) > r->clock_ms)
+        return EXPIRY_DONE;
+    return lock_refresh(r, key) ? node_try(r, key, skipped, EXPIRY_LOCKS) : EXPIRY_MORE;
+}
+
+/* The first 't' key after `after`. No node expires before `expires_first`. */
+static enum kv_step seek_after(struct resolver *r, const struct buf *after, struct buf *key)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+    struct bytes from = kv_id_key(room, 't', r->tally.expires_first);
+
+    if (bytes_cmp(buf_bytes(after), from) > 0) from = buf_bytes(after);
+    return kv_seek_step(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, 0, key);
+}
+
+static enum expiry_step step_oldest(struct resolver *r, struct buf *key)
+{
+    struct buf *skipped = &r->expiring.skipped[EXPIRY_ALL];
+
+    if (r->tally.expires_first > r->clock_ms) return EXPIRY_DONE;
+    const enum kv_step step = seek_after(r, skipped, key);
+    const uint64_t expires = step == KV_NONE ? UINT64_MAX : deadline_of(key);
+
+    if (skipped->len == 0) r->tally.expires_first = expires;
+    if (expires > r->clock_ms) return EXPIRY_DONE;
+    return step == KV_PAUSED ? EXPIRY_PUT_OFF : node_try(r, key, skipped, EXPIRY_ALL);
+}
 
 /* Every server records the full grace period of a container when it applies the log, so only the
  * leader can shorten it. A container that this passes over expires after the full period. */
-static void hasten_containers(struct resolver *r)
+static enum expiry_step step_containers(struct resolver *r, struct buf *key)
 {
-    if (r->container_delay_ms == 0 || r->container_delay_ms >= CONTAINER_GRACE_MS) return;
+    if (r->container_delay_ms == 0 || r->container_delay_ms >= CONTAINER_GRACE_MS)
+        return EXPIRY_DONE;
     const uint64_t horizon_ms = r->clock_ms + CONTAINER_GRACE_MS - r->container_delay_ms;
-    struct buf *at = &r->expiry_hastened, key = { 0 };
-    uint8_t room[KV_ID_KEY_BYTES];
+    struct buf *at = &r->expiring.hastened;
     struct node n;
 
-    if (r->tally.expires_first > horizon_ms) return;
-    for (int i = 0; i < HASTENING_NODES_MAX && resolver_room(r); i++) {
-        const struct bytes first = kv_id_key(room, 't', r->tally.expires_first);
-        const struct bytes from = bytes_cmp(buf_bytes(at), first) > 0 ? buf_bytes(at) : first;
-
-        if (expiring_next(r, from, &key) != KV_FOUND) break;
-        if (get_u64_be(key.ptr + 1) > horizon_ms) break;
-        CHECK(node_find(&r->pending.view, node_expiry_key_path(buf_bytes(&key)), &n)); /* T5 */
-        if (n.life == NODE_GRACE_CONTAINER && !node_try(r, buf_bytes(&key), at, IN_TURN)) break;
-        buf_clear(at);
-        buf_put_bytes_raw(at, buf_bytes(&key));
-    }
-    buf_fini(&key);
+    if (r->tally.expires_first > horizon_ms || seek_after(r, at, key) != KV_FOUND ||
+        deadline_of(key) > horizon_ms)
+        return EXPIRY_DONE;
+    CHECK(node_find(&r->pending.view, node_expiry_key_path(buf_bytes(key)), &n)); /* T5 */
+    if (n.life == NODE_GRACE_CONTAINER && node_try(r, key, at, EXPIRY_ALL) == EXPIRY_PUT_OFF)
+        return EXPIRY_PUT_OFF;
+    key_set(at, key);
+    return EXPIRY_MORE;
 }
 
 /* How much of a node's time a restart of all servers may give it anew: an eighth of what it
@@ -139,35 +236,40 @@ static void tell_time(struct resolver *r)
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
 }
 
-void nodes_expire_due(struct resolver *r)
+static enum expiry_step step_all(struct resolver *r, struct buf *key)
 {
-    struct buf key = { 0 };
-    const uint64_t runs = r->runs;
-    bool is_stuck = false;
+    enum expiry_step step = step_oldest(r, key);
 
-    if (r->txns_count == 0) batch_times_set(r);
-    if (r->expiry_retry_ms != 0 && r->now_ms >= r->expiry_retry_ms) {
-        buf_clear(&r->expiry_skipped);
-        r->expiry_retry_ms = 0;
-    }
-    while (!is_stuck && resolver_room(r) && r->tally.expires_first <= r->clock_ms) {
-        const enum kv_step step = first_expiring(r, &key);
-        const uint64_t expires = step == KV_NONE ? UINT64_MAX : get_u64_be(key.ptr + 1);
-
-        if (r->expiry_skipped.len == 0) r->tally.expires_first = expires;
-        if (step == KV_PAUSED) buf_clear(&key);
-        if (expires > r->clock_ms || step == KV_PAUSED) break;
-        is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped, IN_TURN);
-    }
-    if (key.len > 0 && (is_stuck || !resolver_room(r))) searches_run(r, buf_bytes(&key), r->runs > runs);
-    buf_fini(&key);
-    hasten_containers(r);
-    tell_time(r);
+    if (step == EXPIRY_DONE) step = step_containers(r, key);
+    if (step != EXPIRY_MORE) tell_time(r);
+    return step;
 }
 
-void nodes_resume(struct resolver *r)
+static void expire_next(struct resolver *r, struct work *w)
 {
-    buf_clear(&r->expiry_skipped);
-    buf_clear(&r->expiry_hastened);
-    searches_resume(r);
+    struct expiring *e = &r->expiring;
+    const enum expiry_queue queue = w == &e->work[EXPIRY_LOCKS] ? EXPIRY_LOCKS : EXPIRY_ALL;
+    struct buf key = { 0 };
+
+    if (resolver_is_suspended(r)) return;
+    if (r->txns_count == 0) batch_times_set(r);
+    const enum expiry_step step = queue == EXPIRY_LOCKS ? step_locks(r, &key) : step_all(r, &key);
+
+    buf_fini(&key);
+    e->tries[queue] = step == EXPIRY_PUT_OFF ? e->tries[queue] + 1 : 0;
+    if (step == EXPIRY_MORE) work_continue(r, w);
+    if (step == EXPIRY_PUT_OFF) work_put_off(r, w, false);
+}
+
+void expiring_poll(struct resolver *r)
+{
+    struct expiring *e = &r->expiring;
+
+    if (r->tally.expires_first == UINT64_MAX) return;
+    if (e->retry_ms != 0 && r->now_ms >= e->retry_ms) {
+        rewind_queues(e);
+        e->retry_ms = 0;
+    }
+    if (e->locks.count > 0) work_add(r, &e->work[EXPIRY_LOCKS], NULL, WORK_LOCK_EXPIRY);
+    work_add(r, &e->work[EXPIRY_ALL], NULL, WORK_NODE_EXPIRY);
 }

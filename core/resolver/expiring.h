@@ -1,26 +1,43 @@
-/* expiring.h -- what expiring.c and expiring_ahead.c share. */
+/* expiring.h -- deletes the nodes whose deadline has passed, one in each step.
+ *
+ * The 't' cells (core/tree/node.h) order all such nodes by deadline, so a lock's deadline can lie
+ * behind a million others. The leader therefore keeps a second queue in memory, with the nodes
+ * that hold up clients: leases, lock delays, and the nodes that calls wait for. That queue holds
+ * only hints. A node that is missing from it, as after an election, still expires in its order.
+ *
+ * A node that fails or waits for a recall is skipped, so that it delays no other node. */
 #ifndef CORE_RESOLVER_EXPIRING_H
 #define CORE_RESOLVER_EXPIRING_H
 
-#include "core/resolver/txn/state.h"
+#include "core/kv/kv.h"
+#include "core/resolver/txn/work.h"
 
-enum expiry_place {
-    IN_TURN,
-    OVERTAKES, /* only if it fires no triggers */
-    BYPASSES,  /* its directory pays for its triggers */
+struct resolver;
+
+enum expiry_queue { EXPIRY_LOCKS, EXPIRY_ALL, EXPIRY_QUEUES };
+
+enum { EXPIRY_AWAITED_MAX = 4 }; /* paths of one call, because each costs a read */
+
+struct expiring {
+    struct work work[EXPIRY_QUEUES];
+    uint32_t tries[EXPIRY_QUEUES];     /* that were put off in a row */
+    struct kv_overlay locks;           /* the 't' keys of EXPIRY_LOCKS */
+    struct buf skipped[EXPIRY_QUEUES]; /* the last key that each queue has skipped */
+    struct buf hastened; /* the last key that was checked for `container_delay_ms` */
+    uint64_t retry_ms;   /* when to go back to the nodes that failed; 0: none did */
 };
 
-/* Seeks the next key of an expiring node. A pause ends the turn. */
-enum kv_step expiring_next(struct resolver *r, struct bytes from, struct buf *key);
-bool node_may_fire_triggers(struct resolver *r, struct bytes path);
-/* False: it was put off. A node that fails or waits for a recall is skipped, so that it delays no
- * other node: its key goes to `skipped`. */
-bool node_try(struct resolver *r, struct bytes key, struct buf *skipped,
-              enum expiry_place place);
+void expiring_init(struct expiring *e, uint64_t seed);
+void expiring_clear(struct expiring *e); /* when the term ends */
+void expiring_fini(struct expiring *e);
 
-/* Lets nodes without triggers pass the key `behind`. `has_triggers`: triggers slow down the queue. */
-void searches_run(struct resolver *r, struct bytes behind, bool has_triggers);
-void searches_resume(struct resolver *r); /* after a recall */
-void searches_forget(struct resolver *r);
+void expiring_poll(struct resolver *r); /* in each tick */
+
+/* Call after each commit, with its ops. */
+void expiring_note_commit(struct resolver *r, struct bytes ops);
+/* Call when a call begins to wait for this valid path. */
+void expiring_note_awaited(struct resolver *r, struct bytes path);
+/* Call after a recall. */
+void expiring_resume(struct resolver *r);
 
 #endif

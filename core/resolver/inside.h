@@ -7,8 +7,6 @@
 #include "core/resolver/deployment/deployments.h"
 #include "core/resolver/zookeeper_writes.h"
 
-enum { ROUND_RUNS_MAX = 1000 }; /* put-off work done after one submit or tick */
-
 static inline void set_time(struct resolver *r, struct resolver_time time)
 {
     r->now_ms = time.now_ms;
@@ -16,7 +14,6 @@ static inline void set_time(struct resolver *r, struct resolver_time time)
 }
 
 /* resolver.c */
-void run_put_off(struct resolver *r);
 uint64_t who_asks(const struct resolver *r, const struct request *q);
 
 /* writes.c */
@@ -44,17 +41,6 @@ int rules_deleted_check(struct resolver *r, const struct request *q, uint32_t *i
 bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why);
 /* Before the want is resolved: what it replaces. */
 int rules_keep(struct resolver *r, const struct want *w);
-
-/* expiring.c */
-void nodes_expire_due(struct resolver *r);
-void nodes_resume(struct resolver *r);   /* after a recall */
-
-/* expiring_ahead.c */
-void nodes_bypass_with_triggers(struct resolver *r);
-void nodes_overtake(struct resolver *r); /* expires only nodes that fire no triggers */
-/* While expiries are late, a node that a call waits for expires as the work of that call's user. So
- * another user's expiries delay the hand-over of a lock only while the flush is far behind. */
-void nodes_expire_awaited(struct resolver *r);
 
 /* upgrade.c */
 void level_resolve(struct resolver *r, const struct asker *a, const struct request *q);

@@ -2,19 +2,17 @@
 
 #include <stdlib.h>
 
-#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/resolver/calls/account.h"
+#include "core/resolver/calls/cleanup_retries.h"
 #include "core/resolver/deployment/dependents.h"
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/expiring.h"
 #include "core/resolver/inside.h"
 #include "core/resolver/rejected_request.h"
-#include "core/resolver/txn/full_growth.h"
-#include "core/resolver/txn/pacing.h"
+#include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
-#include "core/tree/tx_meter.h"
 
 static int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                            struct bytes request);
@@ -25,18 +23,15 @@ static void on_committed(struct resolver *r, const struct txn *t)
     bindings_follow(r, t->ops);
     leads_follow(r, t->ops);
     dependents_follow(r, t->ops);
+    expiring_note_commit(r, t->ops);
     watches_wake(r, t->ops);
-    if (t->session != 0 && t->seq != 0) held_ripen(r, t->session);
+    if (t->session != 0 && t->seq != 0) held_release(r, t->session);
 }
 
 static void on_recalled(struct resolver *r)
 {
-    helds_resume(r, &r->calls->ripe_recalling);
-    nodes_resume(r);
-    cleanups_add(r, &r->calls->cleanups_recalling);
-    endings_resume(r);
+    expiring_resume(r);
     timers_resume(r);
-    buf_clear(&r->deployments->recalling);
 }
 
 static uint32_t waiting_calls(const struct resolver *r, uint64_t session)
@@ -60,6 +55,7 @@ static void subjects_new(struct resolver *r)
     r->calls = calls_new();
     r->sessions = sessions_new();
     r->deployments = mem_zalloc(sizeof *r->deployments);
+    leads_init(&r->deployments->leads);
     r->deployments->totals_max = RECIPE_TOTALS_MAX;
     r->acl_upgrade = mem_zalloc(sizeof *r->acl_upgrade);
     r->zookeeper = mem_zalloc(sizeof *r->zookeeper);
@@ -84,6 +80,20 @@ static bool is_late(const void *context)
     return quarantine_is_past(r->quarantine, DEADLINE_OF_RUNS);
 }
 
+static uint64_t estimated_clock(void *ctx)
+{
+    const struct resolver *r = ctx;
+
+    return r->now_ms * 1000 + resolver_estimated_us(r);
+}
+
+static void own_scheduler_reset(struct resolver *r)
+{
+    if (!r->owns_scheduler) return;
+    scheduler_free(r->scheduler);
+    r->scheduler = scheduler_new(&(struct scheduler_config){ .ctx = r, .now_us = estimated_clock });
+}
+
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m)
 {
     struct resolver *r = mem_zalloc(sizeof *r);
@@ -94,6 +104,11 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->container_delay_ms = config->container_delay_ms;
     r->unflushed_bytes_max = config->unflushed_bytes_max == 0 ? SIZE_MAX : config->unflushed_bytes_max;
     r->machine = m;
+    r->scheduler = config->scheduler;
+    r->owns_scheduler = config->scheduler == NULL;
+    own_scheduler_reset(r);
+    work_lists_init(&r->work_lists);
+    expiring_init(&r->expiring, r->seed);
     r->quarantine = config->quarantine;
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
     tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
@@ -103,8 +118,8 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->tx.permissions = &r->permissions;
     r->tx.is_late = is_late;
     r->tx.late_context = r;
-    user_ledger_init(&r->usage, sizeof(struct user_usage));
-    user_ledger_init(&r->foreign_usage, sizeof(struct user_usage));
+    user_ledger_init(&r->usage, sizeof(struct leader_user));
+    user_ledger_init(&r->foreign_usage, sizeof(struct leader_user));
     subtree_prefetches_init(&r->prefetches, &r->pending.view);
     subjects_new(r);
     return r;
@@ -112,7 +127,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
 
 void resolver_full(struct resolver *r, bool full)
 {
-    if (r->full && !full) full_growth_forget(r);
+    if (!full) r->reserve_bytes = 0;
     r->full = full;
 }
 
@@ -143,16 +158,11 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->message);
     buf_fini(&r->kept);
     buf_fini(&r->kept_source);
-    buf_fini(&r->expiry_skipped);
-    searches_forget(r);
-    buf_fini(&r->expiry_hastened);
+    buf_fini(&r->withheld.detail);
+    buf_fini(&r->withheld.value);
+    expiring_fini(&r->expiring);
+    if (r->owns_scheduler) scheduler_free(r->scheduler);
     free(r);
-}
-
-/* A turn without fuel takes no request and starts no work, and is followed by another at once. */
-static void load_triggers(struct resolver *r)
-{
-    if (!bindings_load_some(r)) r->fuel = TURN_FUEL_MAX;
 }
 
 void resolver_start(struct resolver *r, uint64_t now_ms)
@@ -174,31 +184,29 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
     r->tally.expires_first = 0;
     renewals_start(r);
     bindings_load_begin(r);
-    load_triggers(r);
+    (void) bindings_load_some(r);
     recalls_start(r);
+    cleanup_retries_start(r);
 }
 
 void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
     leases_clear(r);
-    cleanups_clear(r);
+    cleanup_retries_stop(r);
     recalls_stop(r);
-    searches_forget(r);
-    buf_clear(&r->expiry_hastened);
-    buf_clear(&r->expiry_skipped);
-    r->expiry_retry_ms = r->background.count = 0;
+    expiring_clear(&r->expiring);
+    r->background.count = 0;
     CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
     CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
-    CHECK(r->calls->orphans_count == 0);
     subtree_prefetches_clear(&r->prefetches);
     permissions_forget(&r->permissions);
     acl_upgrade_clear(r->acl_upgrade);
     tx_reset(&r->tx);
     bindings_clear(r);
     deployments_clear(r);
-    r->payer = NULL;
-    full_growth_forget(r);
+    work_lists_clear(r);
+    own_scheduler_reset(r);
     user_ledger_clear(&r->usage);
     user_ledger_clear(&r->foreign_usage);
     kv_overlay_clear(&r->pending);
@@ -206,13 +214,11 @@ void resolver_stop(struct resolver *r)
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
-    r->unapplied = r->unapplied_own = (struct backlog){ 0 };
+    r->unapplied = (struct backlog){ 0 };
     r->heir_search = (struct heir_search){ 0 };
     r->batch_cost = r->slow_zxid = 0;
-    r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
-    r->has_plain_backlog = r->has_timers_backlog = false;
-    r->calls->requests_go_first = r->calls->has_skipped_round = false;
-    r->started = r->gave_way = r->due_put_off = false;
+    r->reserve_bytes = r->calls_visited = 0;
+    r->started = r->gave_way = false;
 }
 
 void resolver_check(struct resolver *r)
@@ -225,18 +231,9 @@ bool resolver_started(const struct resolver *r)
     return r->started;
 }
 
-void resolver_turn(struct resolver *r)
+bool resolver_room(const struct resolver *r)
 {
-    r->turn++;
-    r->had_long_turn |= r->cpu_ms >= PACE_VERY_LONG_MS;
-    r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
-    r->calls->requests_fuel = r->slow_triggers.cpu_ms = 0;
-    load_triggers(r);
-    recalls_note_turn(r);
-    list_splice(&r->calls->ripe, &r->calls->ripe_paused);
-    list_splice(&r->calls->user_cleanups, &r->calls->cleanups_paused);
-    list_splice(&r->calls->paused, &r->calls->ready); /* the paused calls were woken first */
-    list_splice(&r->calls->ready, &r->calls->paused);
+    return r->txns.len < BATCH_BYTES_AIM && bindings_are_loaded(r);
 }
 
 static void resolve_write(struct resolver *r, const struct asker *a, const struct request *q)
@@ -358,69 +355,6 @@ static int request_resolve(struct resolver *r, const struct asker *asker, const 
     return 0;
 }
 
-/* Serves the first queue that has work, starting at `first`. Returns that queue, or -1. */
-static int run_one_put_off(struct resolver *r, int first)
-{
-    static void (*const run[])(struct resolver *) = { held_run_first, call_run_first,
-                                                      lanes_answer_first,
-                                                      cleanups_run_first_of_users,
-                                                      watches_wake_more };
-    const struct list *queues[] = { &r->calls->ripe, &r->calls->ready, &r->calls->unanswered,
-                                    &r->calls->user_cleanups, &r->calls->waking };
-    enum { QUEUES = sizeof run / sizeof *run };
-
-    for (int i = first; i < first + QUEUES; i++) {
-        if (list_empty(queues[i % QUEUES])) continue;
-        const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
-
-        run[i % QUEUES](r);
-        r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
-        return i % QUEUES;
-    }
-    return -1;
-}
-
-static bool has_put_off(const struct calls *c)
-{
-    return !list_empty(&c->ripe) || !list_empty(&c->ready) || !list_empty(&c->unanswered) ||
-           !list_empty(&c->user_cleanups) || !list_empty(&c->waking);
-}
-
-/* Held requests go first: they are older than what they may wake. Each item can make more of
- * both, so the round is bounded. The queue that ends a round goes last in the next one. */
-void run_put_off(struct resolver *r)
-{
-    struct calls *c = r->calls;
-    const int first = c->first_queue;
-
-    if (!has_put_off(c)) return;
-    for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
-        c->first_queue = run_one_put_off(r, first) + 1;
-        if (c->first_queue == 0) return;
-    }
-}
-
-/* Calls that wake each other can take the rest of every turn, which would leave room for one request
- * in each. So if they have taken most of a turn, the next one belongs to the requests. */
-static void run_put_off_after_request(struct resolver *r)
-{
-    if (!has_put_off(r->calls) || !resolver_room(r)) return;
-    run_put_off(r);
-    r->calls->requests_go_first = !resolver_room(r) && r->calls->requests_fuel < TURN_FUEL_MAX / 4;
-}
-
-void resolver_end_requests(struct resolver *r)
-{
-    struct calls *c = r->calls;
-
-    if (c->has_skipped_round) {
-        c->requests_go_first = c->has_skipped_round = false;
-        run_put_off_after_request(r);
-    } else if (c->requests_go_first && resolver_room(r) && !has_put_off(c)) {
-        c->requests_go_first = false;
-    }
-}
-
 /* Another server may want no names, which makes no one an administrator here. */
 uint64_t who_asks(const struct resolver *r, const struct request *q)
 {
@@ -438,43 +372,32 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     CHECK(r->started);
     CHECK(resolver_room(r));
     CHECK(request->origin >= 1 && request->origin <= NODES_MAX);
+    r->step_user = NULL;
     if (code != 0) return code;
     set_time(r, time);
     a.session = q.session;
     a.seq = q.seq;
     a.ack = q.ack;
     a.by = who_asks(r, &q);
-    const uint32_t asked_cpu_ms = quarantine_cpu_ms(r->quarantine);
-    const uint64_t waited_us = kv_waited_us(&r->pending.view);
-    const struct paced_work work = pacing_of_request(r, &a, &q, patient); /* may compile rules */
-
-    r->fuel += (kv_waited_us(&r->pending.view) - waited_us) * FUEL_OF_A_US;
-    r->cpu_ms += quarantine_cpu_ms(r->quarantine) - asked_cpu_ms;
+    resolver_begin_step(r, principal_usage(r, &a));
     recalls_note_busy(r);
-    if (patient && work.awaits_other_team) return ERR_PENDING; /* cleanups.c wakes it */
-    if (patient && pacing_pauses(r, &work)) return ERR_RESTING;
     if (patient) try_begin(r, request->tries);
-    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
-    const uint64_t fuel = resolver_fuel(r);
-
     code = request_resolve(r, &a, &q, request->request);
-    r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
     const bool awaits_recall = r->awaits_recall;
 
     if (patient && try_end(r)) code = ERR_PENDING;
     recalls_after_turn(r, (struct writer_id){ .origin = a.origin, .number = a.tag },
                        code == ERR_PENDING, awaits_recall);
-    pacing_charge(r, &work, request->request.len);
-    r->calls->requests_fuel += resolver_fuel(r) - fuel;
-    if (patient && r->calls->requests_go_first) r->calls->has_skipped_round = true;
-    else run_put_off_after_request(r);
     return code;
 }
 
 int resolver_submit(struct resolver *r, const struct resolver_request *request,
                     struct resolver_time time)
 {
-    return submit(r, request, time, false);
+    const int code = submit(r, request, time, false);
+
+    if (code == 0) resolver_run(r, time, true);
+    return code;
 }
 
 int resolver_try(struct resolver *r, const struct resolver_request *request,
@@ -483,36 +406,9 @@ int resolver_try(struct resolver *r, const struct resolver_request *request,
     return submit(r, request, time, true);
 }
 
-bool resolver_awaits_apply(const struct resolver *r)
-{
-    return backlog_size(&r->unapplied) >= UNAPPLIED_COST_MAX;
-}
-
 bool resolver_apply_is_slow(const struct resolver *r)
 {
     return r->slow_zxid > r->machine->zxid;
-}
-
-bool resolver_prefetch_subtree(struct resolver *r)
-{
-    r->prefetches.now_ms = r->now_ms;
-    const bool again = subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->gave_way;
-
-    r->gave_way = false;
-    if (!resolver_awaits_apply(r)) cleanups_run(r); /* before their clients' later requests */
-    if (again) helds_resume(r, &r->calls->ripe_resting);
-    while (again && !list_empty(&r->calls->resting)) {
-        struct parked_call *c = LIST_FIRST(&r->calls->resting, struct parked_call, by_ready);
-
-        list_remove(&c->by_ready);
-        ready_push(r, c);
-    }
-    return again;
-}
-
-bool resolver_prefetch_subtrees(const struct resolver *r)
-{
-    return r->prefetches.open > 0 || r->gave_way;
 }
 
 void resolver_refuse(struct resolver *r, const struct resolver_request *request,
@@ -582,5 +478,4 @@ void resolver_applied(struct resolver *r, uint64_t zxid)
 {
     kv_overlay_forget(&r->pending, zxid);
     backlog_finish(&r->unapplied, zxid);
-    backlog_finish(&r->unapplied_own, zxid);
 }

@@ -22,6 +22,7 @@
 #include "core/machine/quarantine.h"
 #include "core/machine/roster.h"
 #include "core/machine/script.h"
+#include "core/scheduler/scheduler.h"
 
 struct resolver;
 
@@ -34,7 +35,8 @@ struct resolver_config {
     struct user_shares *shares; /* borrowed: limits per user, and their hits; NULL: no limits */
     struct quarantine *quarantine; /* borrowed; may be NULL */
     uint32_t container_delay_ms;   /* shortens CONTAINER_GRACE_MS; 0: it does not */
-    size_t unflushed_bytes_max;    /* of pending and applied cells: see pacing.h; 0: no limit */
+    size_t unflushed_bytes_max;    /* of pending and applied cells: the write gate; 0: no limit */
+    struct scheduler *scheduler;   /* borrowed; NULL: its own, on resolver_estimated_us() */
 };
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m);
@@ -64,19 +66,18 @@ struct resolver_request {
 
 /* Resolves, holds (a gap before it) or parks (a call that waits) one request. Returns 0, or a
  * code when it was not taken (ERR_BUSY, ERR_BAD_MESSAGE): then see resolver_refuse().
- * resolver_room() must be true. */
+ * resolver_room() must be true. It then runs the calls that it has woken, as far as the turn
+ * allows, so it is for callers that have no sources of their own. */
 int resolver_submit(struct resolver *r, const struct resolver_request *request,
                     struct resolver_time time);
 
-/* The same, for who can wait: ERR_PENDING is no refusal, but says that the request is about a
- * large subtree, which is read first, some nodes at a time (core/tree/subtree_prefetch.h), or has waited for
- * the disk as long as it may (core/tree/io_budget.h). It is to come again, before all others of
- * its client, once resolver_prefetch_subtree() was true. ERR_RESTING is no refusal either: the
- * request's user is paused (core/access/user_pace.h), and it must come again in a later turn. */
+/* The same for a step of the leader's stage. ERR_PENDING is no refusal, but says that the request
+ * waits for a prefetch (core/tree/subtree_prefetch.h), the disk (core/tree/io_budget.h) or a recall.
+ * It is to come again, before all others of its client, once resolver_prefetch_subtree() was true. */
 int resolver_try(struct resolver *r, const struct resolver_request *request,
                  struct resolver_time time);
-/* Call it after each series of resolver_try(). It runs the woken calls that let those requests pass. */
-void resolver_end_requests(struct resolver *r);
+/* The entry of the limited user of the latest request, or NULL. Valid until resolver_stop(). */
+struct user_usage *resolver_step_user(const struct resolver *r);
 /* Reads for those that were put off, some milliseconds at most. */
 bool resolver_prefetch_subtree(struct resolver *r);
 bool resolver_prefetch_subtrees(const struct resolver *r); /* there is something to be read, or to be tried again */
@@ -111,25 +112,30 @@ void resolver_refuse(struct resolver *r, const struct resolver_request *request,
 /* From now on nothing may make the tree larger: ERR_DISK_FULL. */
 void resolver_full(struct resolver *r, bool full);
 
-/* False: the open batch is big enough, take it first; or this turn has had its share of
- * scripts, and the rest is for the next one. */
+/* False: the open batch is big enough, take it first; or resolver_is_loading(). */
 bool resolver_room(const struct resolver *r);
-/* True while further requests must wait until expensive ones are applied. The work of
- * resolver_tick() has the same limit but a separate count, so that neither can starve the other. */
-bool resolver_awaits_apply(const struct resolver *r);
+/* A new leader loads the triggers first, some in each turn. */
+bool resolver_is_loading(const struct resolver *r);
 /* True until this server has applied the last batch that takes several milliseconds to apply. */
 bool resolver_apply_is_slow(const struct resolver *r);
-/* A turn begins. Between turns the server hears its peers and clients, so that scripts,
- * however many are asked for, cost no leader its reign. */
+/* A loop iteration begins, and the leader's stage of the scheduler gets its time. */
 void resolver_turn(struct resolver *r);
-bool resolver_is_tired(const struct resolver *r); /* this turn has had its share */
-uint64_t resolver_fuel(const struct resolver *r); /* what was spent of it in this turn */
+/* Runs that stage while the batch has room. `holds_background`: expiries, session ends, timers and
+ * migrations wait for a later tick. */
+void resolver_run(struct resolver *r, struct resolver_time time, bool holds_background);
+void resolver_turn_end(struct resolver *r);
+void resolver_interrupt(struct resolver *r); /* the run ends after the current step */
+bool resolver_has_work(const struct resolver *r); /* that could run now */
+/* The time that all work so far would have taken, for a deterministic clock. */
+uint64_t resolver_estimated_us(const struct resolver *r);
 /* Something stands in the open batch; and how many answers for clients. */
 bool resolver_has_batch(const struct resolver *r);
 uint32_t resolver_answers(const struct resolver *r);
 
-/* Ends what is due: expired sessions and nodes, calls past their time limit; runs calls whose
- * time has come, or that were woken and had to be put off. */
+/* Queues what is due: expired sessions and nodes, timers, calls past their time limit, and work that
+ * was put off. */
+void resolver_poll(struct resolver *r, struct resolver_time time);
+/* resolver_poll(), resolver_run() and resolver_turn_end(). */
 void resolver_tick(struct resolver *r, struct resolver_time time);
 
 /* The client of this session was heard of. False: it is over, its end is resolved, or a mark
@@ -154,8 +160,6 @@ void resolver_applied(struct resolver *r, uint64_t zxid);
 struct resolver_stats {
     uint64_t waiting, held, pending_cells, script_runs, expiries;
     bool behind;     /* something is due, and goes on with the next tick */
-    bool timers_backlog; /* timers that were due did not fit into the latest tick */
-    bool plain_backlog;  /* the latest tick was filled by work without Lua, such as expiries */
     uint64_t leased; /* sessions that have a deadline here */
 };
 struct resolver_stats resolver_stats(const struct resolver *r);

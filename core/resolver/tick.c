@@ -1,117 +1,108 @@
-/* tick.c -- schedules the work that the leader starts itself, and reports whether any is left. */
+/* tick.c -- queues the work that is due, and lets the scheduler run the leader's stage. */
+#include "core/resolver/calls/cleanup_retries.h"
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/expiring.h"
 #include "core/resolver/inside.h"
-#include "core/resolver/txn/pacing.h"
-#include "core/tree/tx_meter.h"
 
-static bool tick_awaits_apply(const struct resolver *r)
+void resolver_poll(struct resolver *r, struct resolver_time time)
 {
-    return backlog_size(&r->unapplied_own) >= UNAPPLIED_COST_MAX;
+    if (!r->started || !bindings_are_loaded(r)) return;
+    set_time(r, time);
+    if (r->txns_count == 0) batch_times_set(r);
+    background_tick(r);
+    work_resume(r, &r->work_lists.put_off);
+    renewals_poll(r);
+    calls_poll(r);
+    if (resolver_is_suspended(r)) return;
+    leases_poll(r);
+    expiring_poll(r);
+    if (r->scripts == NULL) return;
+    migrations_poll(r);
+    timers_poll(r);
+    cleanup_retries_poll(r);
 }
 
-/* False: it is paused. */
-static bool run_unless_paused(struct resolver *r, enum unpaced_kind kind,
-                              void (*run)(struct resolver *))
+void resolver_turn(struct resolver *r)
 {
-    const struct paced_work work = pacing_of_nobody(r, kind);
-
-    if (pacing_pauses(r, &work)) return false;
-    run(r);
-    pacing_charge(r, &work, 0);
-    return true;
+    r->turn++;
+    r->calls_visited = 0;
+    (void) bindings_load_some(r);
+    recalls_note_turn(r);
+    write_gate_update(r);
+    scheduler_begin(r->scheduler, STAGE_LEADER);
 }
 
-static void expire_sessions(struct resolver *r)
+static bool may_step(void *ctx)
 {
-    renewals_tick(r);
-    leases_expire_due(r);
+    const struct resolver *r = ctx;
+
+    return resolver_room(r) && !r->is_interrupted;
 }
 
-static void expire_nodes(struct resolver *r)
+void resolver_interrupt(struct resolver *r)
 {
-    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
-    const uint64_t runs = r->runs;
-    const size_t batch_bytes = r->txns.len;
-
-    if (r->now_ms < r->slow_expiries_rest_ms || pacing_pauses_expiries(r) ||
-        !run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due))
-        run_unless_paused(r, UNPACED_OVERTAKING, nodes_overtake);
-    if (r->runs == runs) return;
-    const uint32_t cpu_ms = quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
-
-    pacing_charge_expiries(r, r->txns.len - batch_bytes, cpu_ms);
-    if (cpu_ms >= WORK_SLOW_MS && pacing_pauses_expiries(r))
-        r->slow_expiries_rest_ms = r->now_ms + cpu_ms + WORK_SLOW_MS;
+    r->is_interrupted = true;
 }
 
-static void expire_with_triggers(struct resolver *r)
+void resolver_run(struct resolver *r, struct resolver_time time, bool holds_background)
 {
-    run_unless_paused(r, UNPACED_BYPASSING, nodes_bypass_with_triggers);
+    set_time(r, time);
+    r->holds_background = holds_background;
+    r->is_interrupted = false;
+    scheduler_run(r->scheduler, STAGE_LEADER, may_step, r);
 }
 
-static void run_due(struct resolver *r, void (*run)(struct resolver *))
+void resolver_turn_end(struct resolver *r)
 {
-    const bool was_put_off = r->due_put_off;
-
-    r->due_put_off = r->was_paced = false;
-    run(r);
-    if (r->was_paced) recalls_note_pause(r);
-    r->due_put_off = r->due_put_off || was_put_off;
+    if (scheduler_state(r->scheduler, STAGE_LEADER) != STAGE_IDLE) recalls_note_backlog(r);
 }
 
-/* All that ends or begins by itself. One kind alone may use up a turn, again and again: a giant's
- * end, say, while a lock waits for a node that expires. So the kind after it goes first next time. */
 void resolver_tick(struct resolver *r, struct resolver_time time)
 {
-    static const struct {
-        void (*run)(struct resolver *);
-        bool can_be_suspended; /* as a whole */
-    } kinds[] = { { expire_sessions, false },     { endings_go_on, false },
-                  { expire_nodes, true },         { nodes_expire_awaited, true },
-                  { expire_with_triggers, true }, { migrations_run, true },
-                  { timers_run_due, true },       { calls_time_out, false },
-                  { helds_time_out, false },      { run_put_off, false } };
-    enum { KINDS = sizeof kinds / sizeof *kinds };
-    const bool suspended = resolver_is_suspended(r);
-    const uint64_t runs = r->runs;
+    if (!r->started) return;
+    resolver_poll(r, time);
+    resolver_run(r, time, false);
+    resolver_turn_end(r);
+}
 
-    if (!r->started || tick_awaits_apply(r)) return;
-    set_time(r, time);
-    r->is_ticking = true;
-    r->tick_began_us = kv_waited_us(&r->pending.view);
-    r->due_put_off = false;
-    cleanups_run(r);
-    background_tick(r);
-    const bool is_gap = pacing_leaves_gap(r);
+struct user_usage *resolver_step_user(const struct resolver *r)
+{
+    return r->step_user;
+}
 
-    if (is_gap) recalls_note_pause(r);
-    for (unsigned i = 0, first = r->first_kind; i < KINDS; i++) {
-        const unsigned kind = (first + i) % KINDS;
+bool resolver_is_loading(const struct resolver *r)
+{
+    return !bindings_are_loaded(r);
+}
 
-        if (resolver_room(r) && !is_gap) r->first_kind = kind + 1;
-        if (!(suspended || is_gap) || !kinds[kind].can_be_suspended)
-            run_due(r, kinds[kind].run);
-    }
-    if (resolver_room(r) && !is_gap) r->first_kind = 0;
-    run_put_off(r); /* what they have woken */
-    /* A tick with triggers can be long, so clients keep the time until the next regular one. */
-    r->has_plain_backlog = !resolver_room(r) && r->runs == runs;
-    r->is_ticking = false;
+bool resolver_has_work(const struct resolver *r)
+{
+    return scheduler_state(r->scheduler, STAGE_LEADER) == STAGE_READY;
+}
+
+bool resolver_prefetch_subtree(struct resolver *r)
+{
+    r->prefetches.now_ms = r->now_ms;
+    const bool again =
+        subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->gave_way;
+
+    r->gave_way = false;
+    if (again) work_resume(r, &r->work_lists.put_off);
+    return again;
+}
+
+bool resolver_prefetch_subtrees(const struct resolver *r)
+{
+    return r->prefetches.open > 0 || r->gave_way;
 }
 
 static bool is_behind(const struct resolver *r)
 {
     return r->started &&
-           (r->due_put_off || tick_awaits_apply(r) || !list_empty(&r->sessions->endings) ||
+           (scheduler_state(r->scheduler, STAGE_LEADER) != STAGE_IDLE ||
+            !list_empty(&r->work_lists.put_off) || !list_empty(&r->work_lists.recalling) ||
             !r->sessions->renewals.loaded || r->sessions->renewals.to_mark.len > 0 ||
-            r->deployments->behind || timers_are_due_soon(r) ||
-            r->mirrors->recalling != 0 || !list_empty(&r->calls->cleanups) ||
-            !list_empty(&r->calls->user_cleanups) ||
-            !list_empty(&r->calls->cleanups_paused) ||
-            !list_empty(&r->calls->cleanups_recalling) ||
-            !list_empty(&r->calls->unanswered) || !list_empty(&r->calls->waking) ||
-            !list_empty(&r->calls->ripe) || !list_empty(&r->calls->ripe_paused));
+            timers_are_due_soon(r) || r->mirrors->recalling != 0);
 }
 
 struct resolver_stats resolver_stats(const struct resolver *r)
@@ -122,7 +113,5 @@ struct resolver_stats resolver_stats(const struct resolver *r)
                                     .script_runs = r->runs,
                                     .expiries = r->sessions->expiries,
                                     .behind = is_behind(r),
-                                    .timers_backlog = r->has_timers_backlog,
-                                    .plain_backlog = r->has_plain_backlog,
                                     .leased = expiry_count(r->sessions->expiry) };
 }

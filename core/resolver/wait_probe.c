@@ -38,7 +38,7 @@ bool wait_probe_condition(struct resolver *r, uint64_t session, uint64_t seq,
         .began = c->asker.began,
         .again_in_ms = c->again_ms == 0 ? 0 : ms_until(c->again_ms, r->now_ms),
         .timeout_in_ms = c->deadline_ms == 0 ? 0 : ms_until(c->deadline_ms, r->now_ms),
-        .is_woken = !list_empty(&c->by_ready),
+        .is_woken = work_is_pending(&c->work),
         .until_gone = buf_bytes(&c->until_gone),
     };
     watches_list(c, paths);
@@ -141,6 +141,8 @@ uint64_t wait_probe_idle_ms(const struct resolver *r)
 
     if (call != NULL) idle_ms = sooner(idle_ms, call->ms, r->now_ms);
     if (timer != NULL) idle_ms = sooner(idle_ms, timer->ms, (uint64_t) r->wall_ms);
+    if (r->triggers->retry_ms != 0)
+        idle_ms = sooner(idle_ms, r->triggers->retry_ms, r->now_ms);
     if (r->tally.expires_first != UINT64_MAX)
         idle_ms = sooner(idle_ms, r->tally.expires_first, r->clock_ms);
     return idle_ms;
@@ -148,7 +150,7 @@ uint64_t wait_probe_idle_ms(const struct resolver *r)
 
 bool wait_probe_has_timers(const struct resolver *r)
 {
-    return r->triggers->timers.due.count > 0;
+    return !list_empty(&r->triggers->timers.all) || r->triggers->retry_ms != 0;
 }
 
 void wait_probe_rewind(struct resolver *r)
@@ -156,8 +158,6 @@ void wait_probe_rewind(struct resolver *r)
     resolver_stop(r);
     resolver_set_access(r, ACCESS_OPEN);
     r->runs = r->sessions->expiries = 0;
-    r->first_kind = 0;
-    memset(r->due_tries, 0, sizeof r->due_tries);
 }
 
 struct saved_counters {
@@ -168,8 +168,7 @@ struct saved_counters {
 static bool has_only_waiting_calls(const struct resolver *r)
 {
     return !resolver_stats(r).behind && !wait_probe_has_timers(r) &&
-           r->calls->helds_count == 0 && list_empty(&r->calls->ready) &&
-           list_empty(&r->calls->resting) && list_empty(&r->calls->paused);
+           r->calls->helds_count == 0;
 }
 
 bool wait_probe_save(struct resolver *r, struct buf *out)

@@ -183,6 +183,7 @@ static int delete_tree_resolve(struct resolver *r, const struct want *w, struct 
     struct tx_deleted deleted;
     int code = tx_delete_tree(&r->tx, w->path, w->partly, &deleted);
 
+    if (w->partly) r->tx.partly_max = (uint32_t) deleted.nodes; /* for smaller_step() */
     done->nodes = deleted.nodes;
     done->more = deleted.more;
     return code;
@@ -433,22 +434,43 @@ static int triggers_run(struct resolver *r, const struct asker *a)
     return code;
 }
 
-void write_resolve(struct resolver *r, const struct asker *a, const struct request *q)
+/* A partial delete whose triggers are too much for one transaction is tried again with half of the
+ * nodes whose triggers had run. Returns their number, or 0 if that cannot help. */
+static uint32_t smaller_step(const struct resolver *r, int code, size_t own_bytes)
+{
+    const bool is_too_much =
+        code == ERR_OVER_BUDGET || code == ERR_TOO_LARGE || (code == 0 && !txn_fits(r, 0));
+    const uint32_t nodes = r->tx.partly_max;
+
+    if (nodes <= 1 || !is_too_much) return 0;
+    const uint64_t done = r->triggering_op < own_bytes ? nodes * r->triggering_op / own_bytes : nodes;
+
+    return done < 2 ? 1 : (uint32_t) (done / 2);
+}
+
+static void write_try(struct resolver *r, const struct asker *a, const struct request *q,
+                      uint32_t partly_max)
 {
     struct result result = { .index = -1 };
 
-    if (!session_fence_admit(r, a, q)) return;
     txn_begin_try(r, q->fence.session != 0 ? q->fence.session : a->session,
                   WRITE_OPS_MAX + (q->wants_count > MULTI_OPS_MAX ? q->wants_count : 0));
+    r->tx.partly_max = partly_max;
     r->tx.reserved_allowed = true; /* this is how recipes are put; scripts may not */
     txn_ask(r, a, (struct bytes){ 0 });
     if (!wants_resolve(r, a, q, &result.parts_count)) return;
     if (!deployment_finish(r, a, q)) return;
     r->triggering_op = 0;
+    const size_t own_bytes = r->tx.ops.len;
     int code = txn_allowed(r);
     if (code == 0) code = bindings_admit(r);
     if (code == 0) code = triggers_run(r, a);
     if (is_put_off(r)) return;
+    partly_max = smaller_step(r, code, own_bytes);
+    if (partly_max > 0) {
+        write_try(r, a, q, partly_max);
+        return;
+    }
     if (code == ERR_BUSY) deployment_reject_own_hold(r);
     if (code != 0) {
         refuse_by_script(r, a);
@@ -457,6 +479,11 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
     if (txn_put_off_for_recall(r)) return;
     result.parts = buf_bytes(&r->parts);
     if (txn_answer(r, a, &result) && q->names_reserved) deployment_committed(r);
+}
+
+void write_resolve(struct resolver *r, const struct asker *a, const struct request *q)
+{
+    if (session_fence_admit(r, a, q)) write_try(r, a, q, 0);
 }
 
 bool guards_pass(struct resolver *r, const struct asker *a, const struct request *q)

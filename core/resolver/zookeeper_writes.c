@@ -46,7 +46,6 @@ static int check_acl(struct resolver *r, struct bytes path, enum acl_permission 
     const bool allowed = acl_allows(acl, z->identities, permission, &steps);
     const uint64_t fuel = steps * FUEL_OF_ACL_STEP;
 
-    r->fuel += fuel;
     z->fuel += fuel;
     if (z->fuel > ACL_FUEL_MAX) return ERR_TOO_LARGE;
     return allowed ? 0 : ERR_REFUSED; /* Z1 */

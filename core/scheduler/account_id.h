@@ -12,7 +12,8 @@
 enum {
     ACCOUNT_SYSTEM = 1, /* renewals, timeouts and other small work that keeps promises */
     ACCOUNT_BACKGROUND = 2, /* bulk work without an owner, such as expiry */
-    ACCOUNT_CALLS = 3, /* woken calls and cleanups of clients that are no limited user */
+    ACCOUNT_CALLS = 3,    /* woken calls and cleanups of clients that are no limited user */
+    ACCOUNT_SESSIONS = 4, /* the ends of their sessions */
     FLOW_USER_SHIFT = 40,
 };
 

@@ -32,6 +32,8 @@ enum {
 
     /* What an account may change while the write gate is limited: about a thousand lock calls. */
     WRITE_BALANCE_BYTES = 2 << 20,
+    /* A changed cell counts as this much more, because even a small one takes microseconds to apply. */
+    WRITE_CELL_BYTES = 512,
     /* The most that an account can owe at the gate: one transaction of the largest size. */
     WRITE_DEBT_BYTES_MAX = 32 << 20,
     /* The gate shuts at this multiple of its threshold, or the balances of thousands of

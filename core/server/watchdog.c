@@ -7,7 +7,6 @@
 #include <time.h>
 
 #include "core/access/principal.h"
-#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
@@ -15,7 +14,6 @@
 #include "core/server/net/clock.h"
 #include "core/server/peers/keepalive.h"
 #include "lua/sandbox/preempt.h"
-#include "lua/sandbox/slow_time.h"
 
 enum {
     TICK_MS_CPU = 10,
@@ -26,8 +24,7 @@ enum {
     ERROR_MS_MAX = 2 * TICK_MS_MAX,
     LOG_EVERY_MS = 10000,
 };
-static_assert(+TICK_MS_MAX < +PACE_LONG_MS && +TICK_MS_MAX < +WORK_SLOW_MS,
-              "one tick is not slow");
+static_assert(+TICK_MS_MAX < +WORK_SLOW_MS, "one tick is not slow");
 
 static struct {
     struct work_clock clock;
@@ -98,7 +95,6 @@ static void clock_start(struct watchdog *w)
     if (cpu.is_running) return;
     cpu.is_running = true;
     cpu.clock.slow = on_slow;
-    cpu.clock.slow_script_us = slow_time_total_us;
     preempt_enable();
     preempt_set_deadline(request_is_late);
     CHECK(pthread_getcpuclockid(pthread_self(), &cpu.id) == 0);

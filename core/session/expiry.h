@@ -34,17 +34,13 @@ enum lease_mark *expiry_mark(struct expiry *e, uint64_t id);
 enum lease_mark *expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms);
 void expiry_stalled(struct expiry *e, uint64_t lost_ms); /* every deadline moves by it */
 
-/* The session whose deadline, now or earlier, is the first, apart from expiry_yield(); 0 when none
- * is due. A user's ties are in the order of ids. */
+/* The session whose deadline, now or earlier, is the first; 0 when none is due. Ties are in the order
+ * of ids. */
 uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms);
-/* Each user has a queue of its own, so that it can be passed over at once. `user` is a hash. A new
- * session is in the queue 0. */
-void expiry_assign(struct expiry *e, uint64_t id, uint64_t user);
-/* The queue of the session that was found due last goes behind all that are due at `until_ms`,
- * which is now or later. It then owes `turns` more. */
-void expiry_yield(struct expiry *e, uint64_t until_ms, uint64_t turns);
-/* True: that queue owed a turn, and has yielded again. Without other due sessions this takes no time. */
-bool expiry_skips_turn(struct expiry *e, uint64_t now_ms);
+/* expiry_first_due() passes over this known session until expiry_confirm(). It can still be renewed. */
+void expiry_set_aside(struct expiry *e, uint64_t id);
+/* Whether the session is still due. If it was renewed, it returns to its place. */
+bool expiry_confirm(struct expiry *e, uint64_t id, uint64_t now_ms);
 uint64_t expiry_count(const struct expiry *e);
 
 #endif

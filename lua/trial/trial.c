@@ -104,7 +104,7 @@ static bool run_round(struct trial *t)
     resolver_turn(t->resolver);
     (void) resolver_prefetch_subtree(t->resolver);
     resolver_tick(t->resolver, t->now);
-    return take(t) || resolver_prefetch_subtrees(t->resolver);
+    return take(t) || resolver_has_work(t->resolver) || resolver_prefetch_subtrees(t->resolver);
 }
 
 /* Runs two more rounds to find the functions that are still active. */
@@ -142,7 +142,7 @@ static void settle(struct trial *t)
 static void start_resolver(struct trial *t)
 {
     resolver_start(t->resolver, t->now.now_ms);
-    while (resolver_is_tired(t->resolver)) resolver_turn(t->resolver);
+    while (resolver_is_loading(t->resolver)) resolver_turn(t->resolver);
 }
 
 static void reign_begin(struct trial *t)

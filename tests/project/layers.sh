@@ -110,7 +110,7 @@ finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
 finds_nothing "the resolver's subjects take only public headers from its top directory" \
     "$(grep -nE '#include "core/resolver/[a-z_]*\.h' core/resolver/*/*.[ch] |
-        grep -vE '/(resolver|background|mirror_recalls|rejected_request|timer_failures)\.h"')"
+        grep -vE '/(resolver|background|expiring|mirror_recalls|rejected_request|timer_failures)\.h"')"
 finds_nothing "the modules of core/server/clients form no include cycle" \
     "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |
         sed 's|.*/\(.*\)\.[ch]:.*/\(.*\)\.h"|\1 \2|' | tsort 2>&1 >/dev/null)"

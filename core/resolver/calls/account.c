@@ -70,7 +70,7 @@ void kept_remove(struct resolver *r, struct user_usage *u, unsigned calls, size_
 size_t call_kept_bytes(const struct parked_call *c, size_t more)
 {
     const size_t bytes = more + c->watch_bytes + c->until_gone.len + c->sources.len +
-                         c->also_count * sizeof(struct also);
+                         c->queue_notes.len + c->copies_count * sizeof(struct call_copy);
 
     return c->request.len + (bytes > CALL_FREE_BYTES ? bytes - CALL_FREE_BYTES : 0);
 }
@@ -171,78 +171,4 @@ void call_recharge(struct resolver *r, struct parked_call *c)
     if (c->charged == 0 || c->charged == call_kept_bytes(c, 0)) return;
     call_uncharge(r, c);
     call_charge(r, c);
-}
-
-/* --- woken calls --- */
-
-/* The first of the calls at the end of the queue whose users have yielded since `u` has. Calls without
- * a user never yield, so they pass nobody. */
-static struct list *first_passed(struct calls *all, const struct user_usage *u)
-{
-    struct list *at = &all->ready;
-
-    if (list_empty(at)) all->yields_forgotten = all->yields;
-    for (; u != NULL && at->prev != &all->ready; at = at->prev) {
-        const struct user_usage *other =
-            CONTAINER_OF(at->prev, struct parked_call, by_ready)->account;
-
-        if (other == NULL || other->woken_yield <= u->woken_yield ||
-            other->woken_yield <= all->yields_forgotten)
-            break;
-    }
-    return at;
-}
-
-void ready_push(struct resolver *r, struct parked_call *c)
-{
-    struct user_usage *u = c->account;
-
-    if (u != NULL && u->queued == USER_READY_CALLS_MAX) {
-        list_push(&u->backlog, &c->by_ready);
-        return;
-    }
-    list_push(first_passed(r->calls, u), &c->by_ready);
-    c->is_queued = u != NULL;
-    if (c->is_queued) u->queued++;
-}
-
-void ready_remove(struct resolver *r, struct parked_call *c)
-{
-    struct user_usage *u = c->account;
-
-    list_remove(&c->by_ready);
-    if (!c->is_queued) return;
-    c->is_queued = false;
-    u->queued--;
-    if (list_empty(&u->backlog)) return;
-    struct parked_call *next = LIST_FIRST(&u->backlog, struct parked_call, by_ready);
-
-    list_remove(&next->by_ready);
-    ready_push(r, next);
-}
-
-static void move_to_end(struct list *ready, const struct user_usage *u)
-{
-    uint32_t left = u->queued;
-    struct list own;
-
-    list_init(&own);
-    LIST_EACH_SAFE(at, after, ready)
-    {
-        if (left == 0) break;
-        if (CONTAINER_OF(at, struct parked_call, by_ready)->account != u) continue;
-        list_remove(at);
-        list_push(&own, at);
-        left--;
-    }
-    list_splice(ready, &own);
-}
-
-void ready_spend(struct resolver *r, struct user_usage *u, uint64_t fuel)
-{
-    u->woken_fuel += RUN_FUEL + fuel;
-    if (u->woken_fuel < TURN_FUEL_MAX) return;
-    u->woken_fuel = 0;
-    u->woken_yield = ++r->calls->yields;
-    move_to_end(&r->calls->ready, u);
 }

@@ -30,14 +30,6 @@ void call_uncharge(struct resolver *r, struct parked_call *c);
 /* After its size has changed. Does nothing unless it is charged. */
 void call_recharge(struct resolver *r, struct parked_call *c);
 
-/* Appends a woken call to r->calls->ready. If its user has many calls there, it goes to the user's
- * backlog, so that a mass wake-up of one user's calls does not delay other users' calls. */
-void ready_push(struct resolver *r, struct parked_call *c);
-void ready_remove(struct resolver *r, struct parked_call *c); /* it may be in no list */
-/* After a woken call's run. With each turn's fuel, its user goes behind the other users and what they
- * wake next, so that cheap calls do not alternate with expensive ones. */
-void ready_spend(struct resolver *r, struct user_usage *u, uint64_t fuel);
-
 /* Whether the cluster, which has `count` waiting calls or held requests, may have one more. */
 bool cluster_admit(uint64_t count, const struct user_usage *u, size_t request_len);
 /* Each copy of a waiting call keeps a request slot on the server that it came through, which cannot

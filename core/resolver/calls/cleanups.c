@@ -1,83 +1,197 @@
-/* cleanups.c -- the `cancel` functions of failed calls that could not run right after the error.
- *
- * The client has its error already, and its retry must not overtake the cleanup. So its user's
- * requests wait for it (txn/pacing.c), also while it gives way to the disk. Cleanups without a user
- * run before all requests. Only one that waits for a recall lets requests pass. A cleanup in another
- * team's recipe holds only the user's calls of other teams' recipes. */
-#include "core/resolver/calls/calls.h"
-#include "core/resolver/txn/pacing.h"
+#include "core/resolver/calls/cleanups.h"
 
-static struct parked_call *first_of(struct list *calls)
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/resolver/calls/call_records.h"
+#include "core/resolver/calls/parked.h"
+#include "core/resolver/calls/queue_entries.h"
+#include "core/resolver/calls/runs.h"
+#include "core/resolver/triggers/deferred.h"
+#include "core/resolver/txn/shares.h"
+
+static const struct asker nobody = { 0 };
+
+/* The transaction is empty unless the function ran or was deferred. */
+enum cancel_end {
+    CANCEL_RAN,
+    CANCEL_DEFERRED,
+    CANCEL_FAILED,
+    CANCEL_LACKS_ROOM,
+    CANCEL_GAVE_WAY
+};
+
+/* A migration holds the function or one of its triggers. If the migration's queue is full, a built-in
+ * `cancel` runs without triggers. */
+static enum cancel_end defer_cancel(struct resolver *r, const struct parked_call *c,
+                                    const struct request *q)
 {
-    return LIST_FIRST(calls, struct parked_call, by_lane);
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    if (migration_defer_cancel(r, &c->asker, c->request)) return CANCEL_DEFERRED;
+    if (!call_is_built_in(r, q)) return CANCEL_FAILED;
+    call_run_script(r, c, q, NULL, true);
+    return r->out.outcome == SCRIPT_ERROR ? CANCEL_FAILED : CANCEL_RAN;
 }
 
-void cleanups_add(struct resolver *r, struct list *orphans)
+/* The function gets the caller's arguments, so it has only the caller's permissions. The built-in recipes
+ * delete only the call's own nodes. */
+static enum cancel_end run_cancel(struct resolver *r, const struct parked_call *c,
+                                  const struct request *q)
 {
-    while (!list_empty(orphans)) {
-        struct parked_call *c = first_of(orphans);
+    struct guarded_work work = request_work(&c->asker, q, "cancel");
 
-        list_remove(&c->by_lane);
-        if (c->account == NULL) list_push(&r->calls->cleanups, &c->by_lane);
-        else user_turns_push(&c->account->cleanups, &r->calls->user_cleanups, &c->by_lane);
+    if (!quarantine_enter(r->quarantine, &work)) return CANCEL_FAILED;
+    if (!call_is_built_in(r, q)) txn_ask(r, &c->asker, q->recipe);
+    call_run_script(r, c, q, NULL, true);
+    r->cancelling = true;
+    const bool passes = call_passes(r, c, q);
+
+    r->cancelling = false;
+    quarantine_leave(r->quarantine, &work);
+    if (passes) return CANCEL_RAN;
+    if (r->out.held) return defer_cancel(r, c, q);
+    return cleanup_lacks_room(r->out.code) ? CANCEL_LACKS_ROOM : CANCEL_FAILED;
+}
+
+static bool cancel_fits(struct resolver *r, const struct request *q)
+{
+    tx_finish(&r->tx);
+    if (txn_fits(r, CALL_RECORD_PATH_BYTES + TXN_SMALL_BYTES_MAX)) return true;
+    buf_clear(&r->out.message);
+    buf_put_bytes_raw(&r->out.message, txn_why_too_large(r));
+    script_undone(r, q->recipe, BYTES_LIT("cancel"));
+    return false;
+}
+
+/* The budget is its own, because an enclosing try has used its budget for the call's function. */
+static enum cancel_end txn_begin_cancel(struct resolver *r, const struct parked_call *c,
+                                        const struct request *q, bool may_give_way)
+{
+    struct io_budget budget = io_budget_of(&r->pending.view, c->tries);
+
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    if (may_give_way) r->tx.io_budget = &budget;
+    enum cancel_end end = run_cancel(r, c, q);
+
+    r->tx.io_budget = NULL;
+    if (budget.gave_way) end = CANCEL_GAVE_WAY;
+    if (end == CANCEL_RAN && !cancel_fits(r, q)) end = CANCEL_FAILED;
+    if (end >= CANCEL_FAILED) txn_begin(r, c->asker.session, 0);
+    r->gave_way |= budget.gave_way;
+    return end;
+}
+
+/* `may_be_resent`: the client may send the same seq again, and a retried `cancel` would then undo that
+ * call. The record stays instead, for the end of the session. */
+static enum cleanup_outcome txn_begin_cleanup(struct resolver *r,
+                                              const struct parked_call *c,
+                                              const struct request *q, bool may_give_way,
+                                              bool may_be_resent)
+{
+    if (c->only_held) {
+        txn_begin(r, c->asker.session, 0);
+        held_call_unmark(r, &c->asker);
+        return CLEANUP_DONE;
     }
+    const enum cancel_end end = txn_begin_cancel(r, c, q, may_give_way);
+
+    if (end == CANCEL_GAVE_WAY) return CLEANUP_GAVE_WAY;
+    const bool is_built_in = call_is_built_in(r, q);
+
+    if (end >= CANCEL_FAILED || (end == CANCEL_RAN && !is_built_in))
+        call_leave_queues(r, c, q);
+    if (end == CANCEL_LACKS_ROOM && !may_be_resent)
+        cleanup_retry_cancel(r, &c->asker, c->request);
+    if (c->has_record && (end != CANCEL_LACKS_ROOM || !may_be_resent))
+        call_record_delete(r, &c->asker);
+    tx_finish(&r->tx);
+    return txn_awaits_recall(r) ? CLEANUP_AWAITS_RECALL : CLEANUP_DONE;
 }
 
-/* Moves the first cleanup of `queue` to `to`. */
-static void take_first(struct list *queue, struct list *to)
+static void commit_cleanup(struct resolver *r)
 {
-    struct parked_call *c = first_of(queue);
-
-    user_turns_remove(c->account == NULL ? NULL : &c->account->cleanups, queue,
-                      &c->by_lane);
-    list_push(to, &c->by_lane);
+    if (r->tx.ops.len > 0) (void) txn_commit(r, &nobody, 0, (struct bytes){ 0 });
 }
 
-static void run_first(struct resolver *r, struct list *queue)
+enum cleanup_outcome cleanup_failed_call(struct resolver *r, struct parked_call *c,
+                                         const struct request *q)
 {
-    struct list one;
+    const enum cleanup_outcome outcome =
+        txn_begin_cleanup(r, c, q, r->trying, r->withheld.is_skipped);
 
-    list_init(&one);
-    take_first(queue, &one);
-    if (call_orphan_cancel(r, &one) == CANCEL_AWAITS_RECALL)
-        list_splice(&r->calls->cleanups_recalling, &one);
-    /* All requests wait for this one, also if it reads other nodes in each attempt. */
-    if (!list_empty(&one) && first_of(&one)->account == NULL)
-        first_of(&one)->tries += IO_BUDGET_LONG_TRIES;
-    cleanups_add(r, &one); /* unless it is done */
+    if (outcome != CLEANUP_DONE) return outcome;
+    commit_cleanup(r);
+    txn_refuse_withheld(r, &c->asker);
+    return CLEANUP_DONE;
 }
 
-void cleanups_run(struct resolver *r)
+enum cleanup_outcome cleanup_withdrawn_call(struct resolver *r, struct parked_call *c,
+                                            int code, bool may_give_way)
 {
-    while (!list_empty(&r->calls->cleanups) && resolver_room(r))
-        run_first(r, &r->calls->cleanups);
+    struct result result = { .code = code,
+                             .index = -1,
+                             .message = bytes_str(error_name(code)) };
+    struct request q;
+
+    CHECK(request_decode(c->request, &q) == 0);
+    const enum cleanup_outcome outcome = txn_begin_cleanup(r, c, &q, may_give_way, false);
+
+    c->tries += outcome == CLEANUP_GAVE_WAY;
+    if (outcome != CLEANUP_DONE) return outcome;
+    watches_drop(r, c);
+    txn_answer(r, &c->asker, &result);
+    call_finish(r, c);
+    return CLEANUP_DONE;
 }
 
-void cleanups_run_first_of_users(struct resolver *r)
+/* A call that is no longer in memory. It borrows `request`. */
+static struct parked_call stored_call(struct resolver *r, const struct asker *a,
+                                      struct bytes request, uint32_t tries,
+                                      struct request *q)
 {
-    struct parked_call *c = first_of(&r->calls->user_cleanups);
-    const struct paced_work work = pacing_of_cleanup(r, c->account);
+    CHECK(request_decode(request, q) == 0);
+    return (struct parked_call){
+        .asker = *a, .request = request, .tries = tries, .usage = principal_usage(r, a)
+    };
+}
 
-    if (pacing_pauses(r, &work)) {
-        list_remove(&c->by_lane);
-        list_push(&r->calls->cleanups_paused, &c->by_lane);
-        return;
+enum cleanup_outcome cleanup_recorded_call(struct resolver *r, struct bytes path,
+                                           uint32_t tries)
+{
+    enum cleanup_outcome outcome = CLEANUP_DONE;
+    struct buf data = { 0 };
+    struct deferred record;
+    struct request q;
+
+    if (call_record_read(r, path, &data, &record)) {
+        const struct parked_call c =
+            stored_call(r, &record.asker, record.request, tries, &q);
+
+        outcome = txn_begin_cleanup(r, &c, &q, true, false);
+    } else {
+        txn_begin(r, 0, 0);
     }
-    const bool is_foreign = c->account != c->usage;
-
-    run_first(r, &r->calls->user_cleanups);
-    pacing_charge(r, &work, 0);
-    /* The requests that were put off for these cleanups come again. */
-    if (is_foreign && work.user->cleanups.queued == NULL) r->gave_way = true;
+    buf_fini(&data);
+    if (outcome != CLEANUP_DONE) return outcome;
+    call_record_delete_at(r, path);
+    commit_cleanup(r);
+    return CLEANUP_DONE;
 }
 
-void cleanups_clear(struct resolver *r)
+void cleanup_deferred_call(struct resolver *r, const struct asker *a, struct bytes request)
 {
-    struct calls *all = r->calls;
+    struct request q;
+    const struct parked_call c = stored_call(r, a, request, r->io_budget.tries, &q);
 
-    list_splice(&all->user_cleanups, &all->cleanups_paused);
-    while (!list_empty(&all->user_cleanups))
-        take_first(&all->user_cleanups, &all->cleanups);
-    list_splice(&all->cleanups, &all->cleanups_recalling);
-    while (!list_empty(&all->cleanups)) call_orphan_drop(r, &all->cleanups);
+    if (txn_begin_cleanup(r, &c, &q, true, false) == CLEANUP_GAVE_WAY)
+        r->io_budget.gave_way = true;
+}
+
+bool cleanup_rerun_cancel(struct resolver *r, const struct asker *a, struct bytes request)
+{
+    struct request q;
+    const struct parked_call c = stored_call(r, a, request, r->io_budget.tries, &q);
+    const enum cancel_end end = txn_begin_cancel(r, &c, &q, true);
+
+    if (end == CANCEL_GAVE_WAY) r->io_budget.gave_way = true;
+    return end != CANCEL_LACKS_ROOM;
 }

@@ -6,30 +6,26 @@
 #include "core/base/hash.h"
 #include "core/resolver/calls/account.h"
 #include "core/resolver/calls/calls.h"
-#include "core/resolver/txn/pacing.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
+
+static void held_run(struct resolver *r, struct work *w);
+static void helds_time_out_first(struct resolver *r, struct work *w);
+static void answer_late(struct resolver *r, struct work *w);
 
 struct calls *calls_new(void)
 {
     struct calls *all = mem_zalloc(sizeof *all);
 
     list_init(&all->lanes_all);
-    list_init(&all->turns);
-    list_init(&all->ready);
     list_init(&all->waking);
-    list_init(&all->resting);
-    list_init(&all->paused);
-    list_init(&all->ripe);
-    list_init(&all->ripe_paused);
-    list_init(&all->ripe_recalling);
-    list_init(&all->ripe_resting);
     list_init(&all->helds);
-    list_init(&all->cleanups);
-    list_init(&all->user_cleanups);
-    list_init(&all->cleanups_paused);
-    list_init(&all->cleanups_recalling);
     list_init(&all->unanswered);
+    work_init(&all->timeouts, calls_time_out_first);
+    work_init(&all->held_timeouts, helds_time_out_first);
+    work_init(&all->late_answers, answer_late);
+    work_init(&all->late_wakes, watches_wake_more);
+    cleanup_retries_init(&all->retries);
     return all;
 }
 
@@ -46,11 +42,6 @@ void calls_free(struct calls *all)
 static struct held_request *held_of_lane(struct list *l)
 {
     return CONTAINER_OF(l, struct held_request, by_lane);
-}
-
-static struct user_turns *turns_of(const struct held_request *h)
-{
-    return h->usage == NULL ? NULL : &h->usage->helds;
 }
 
 struct lane *lane_find(const struct resolver *r, uint64_t session)
@@ -93,7 +84,7 @@ void lane_release(struct resolver *r, struct lane *lane)
 static void held_drop(struct resolver *r, struct held_request *h)
 {
     list_remove(&h->by_lane);
-    user_turns_remove(turns_of(h), &r->calls->ripe, &h->by_ripe);
+    work_remove(&h->work);
     list_remove(&h->by_age);
     r->calls->helds_count--;
     kept_remove(r, h->usage, 1, h->request.len);
@@ -108,19 +99,18 @@ static struct held_request *held_new(const struct asker *a, struct bytes request
     h->asker = *a;
     h->request = bytes_of(h + 1, request.len);
     list_init(&h->by_lane);
-    list_init(&h->by_ripe);
+    work_init(&h->work, held_run);
     list_init(&h->by_age);
     return h;
 }
 
 /* Requests come nearly in order, so the place is looked for from the end. */
-static void held_insert(struct resolver *r, struct lane *lane, struct held_request *h)
+static void held_insert(struct lane *lane, struct held_request *h)
 {
     struct list *before = lane->helds.prev;
 
     while (before != &lane->helds && held_of_lane(before)->asker.seq > h->asker.seq) {
         before = before->prev;
-        r->fuel++;
     }
     list_push(before->next, &h->by_lane); /* a ring: the end before that link */
 }
@@ -156,13 +146,13 @@ int held_add(struct resolver *r, const struct asker *a, struct bytes request)
     h->since_ms = r->now_ms;
     h->usage = usage;
     kept_add(r, usage, 1, request.len);
-    held_insert(r, lane_make(r, a->session), h);
+    held_insert(lane_make(r, a->session), h);
     list_push(&r->calls->helds, &h->by_age);
     r->calls->helds_count++;
     return 0;
 }
 
-void held_ripen(struct resolver *r, uint64_t session)
+void held_release(struct resolver *r, uint64_t session)
 {
     struct lane *lane = lane_find(r, session);
     struct held_request *h;
@@ -170,10 +160,10 @@ void held_ripen(struct resolver *r, uint64_t session)
 
     if (lane == NULL || list_empty(&lane->helds)) return;
     h = held_of_lane(lane->helds.next);
-    if (!list_empty(&h->by_ripe)) return;
+    if (work_is_pending(&h->work)) return;
     /* A rejected predecessor may have left the gap. The request would be held and run for ever. */
     if (session_read(&r->pending.view, session, &s) && h->asker.seq > s.last + 1) return;
-    user_turns_push(turns_of(h), &r->calls->ripe, &h->by_ripe);
+    work_add(r, &h->work, h->usage, WORK_HELD_REQUESTS);
 }
 
 static void held_charge_to(struct resolver *r, struct held_request *h, struct user_usage *usage)
@@ -183,8 +173,9 @@ static void held_charge_to(struct resolver *r, struct held_request *h, struct us
     kept_add(r, h->usage, 1, h->request.len);
 }
 
-static void held_run(struct resolver *r, struct held_request *h)
+static void held_run(struct resolver *r, struct work *w)
 {
+    struct held_request *h = CONTAINER_OF(w, struct held_request, work);
     struct user_usage *const usage = h->usage;
     struct lane *lane = lane_find(r, h->asker.session);
     struct request q;
@@ -192,11 +183,11 @@ static void held_run(struct resolver *r, struct held_request *h)
 
     /* Out of the lane first: resolving it may end the session, and with it the lane. It
      * still counts until it is dropped. */
-    user_turns_remove(turns_of(h), &r->calls->ripe, &h->by_ripe);
     list_remove(&h->by_lane);
     lane_release(r, lane);
     held_charge_to(r, h, NULL); /* a call that waits is charged again */
     CHECK(request_decode(h->request, &q) == 0);
+    recalls_note_busy(r);
     try_begin(r, h->tries++);
     code = r->hooks->resolve(r, &h->asker, &q, h->request);
     const bool awaits_recall = r->awaits_recall, put_off = try_end(r);
@@ -206,43 +197,13 @@ static void held_run(struct resolver *r, struct held_request *h)
     if (put_off) {
         held_charge_to(r, h, usage);
         list_push(lane_make(r, h->asker.session)->helds.next, &h->by_lane); /* first again */
-        list_push(awaits_recall ? &r->calls->ripe_recalling : &r->calls->ripe_resting, &h->by_ripe);
+        work_put_off(r, w, awaits_recall);
         return;
     }
     if (code != 0) txn_refuse_unstored(r, &h->asker, code, (struct bytes){ 0 });
     /* One that only joined a call that waits committed nothing that would have done so. */
-    if (code == 0) held_ripen(r, h->asker.session);
+    if (code == 0) held_release(r, h->asker.session);
     held_drop(r, h);
-}
-
-void helds_resume(struct resolver *r, struct list *put_off)
-{
-    while (!list_empty(put_off)) {
-        struct held_request *h = LIST_FIRST(put_off, struct held_request, by_ripe);
-
-        list_remove(&h->by_ripe);
-        user_turns_push(turns_of(h), &r->calls->ripe, &h->by_ripe);
-    }
-}
-
-void held_run_first(struct resolver *r)
-{
-    struct held_request *h = LIST_FIRST(&r->calls->ripe, struct held_request, by_ripe);
-    const struct paced_work work = pacing_of_held(r, h->usage, h->request);
-
-    recalls_note_busy(r);
-    if (pacing_pauses(r, &work)) {
-        list_remove(&h->by_ripe);
-        list_push(&r->calls->ripe_paused, &h->by_ripe);
-        return;
-    }
-    held_run(r, h);
-    pacing_charge(r, &work, 0);
-    if (work.user == NULL) return;
-    work.user->held_fuel += RUN_FUEL + resolver_fuel(r) - work.fuel;
-    if (work.user->held_fuel < TURN_FUEL_MAX && resolver_room(r))
-        user_turns_keep(&work.user->helds, &r->calls->ripe);
-    else work.user->held_fuel = 0;
 }
 
 static void held_time_out(struct resolver *r, struct held_request *h)
@@ -262,24 +223,37 @@ static bool lane_advances(struct resolver *r, const struct held_request *h)
 {
     const struct lane *lane = lane_find(r, h->asker.session);
 
-    return !list_empty(&h->by_ripe) || !list_empty(&held_of_lane(lane->helds.next)->by_ripe);
+    return work_is_pending(&h->work) || work_is_pending(&held_of_lane(lane->helds.next)->work);
 }
 
-void helds_time_out(struct resolver *r)
+static struct held_request *held_overdue(const struct resolver *r)
 {
-    while (!list_empty(&r->calls->helds) && resolver_room(r)) {
-        struct held_request *h = LIST_FIRST(&r->calls->helds, struct held_request, by_age);
+    if (list_empty(&r->calls->helds)) return NULL;
+    struct held_request *h = LIST_FIRST(&r->calls->helds, struct held_request, by_age);
 
-        if (r->now_ms < h->since_ms + HELD_MS_MAX) return;
-        if (lane_advances(r, h)) {
-            h->since_ms = r->now_ms;
-            list_remove(&h->by_age);
-            list_push(&r->calls->helds, &h->by_age);
-            r->fuel++;
-        } else {
-            held_time_out(r, h);
-        }
+    return r->now_ms < h->since_ms + HELD_MS_MAX ? NULL : h;
+}
+
+static void helds_time_out_first(struct resolver *r, struct work *w)
+{
+    struct held_request *h = held_overdue(r);
+
+    if (h == NULL) return;
+    if (lane_advances(r, h)) {
+        h->since_ms = r->now_ms;
+        list_remove(&h->by_age);
+        list_push(&r->calls->helds, &h->by_age);
+    } else {
+        held_time_out(r, h);
     }
+    work_continue(r, w);
+}
+
+void calls_poll(struct resolver *r)
+{
+    if (deadlines_due(&r->calls->deadlines, r->now_ms) != NULL)
+        work_add(r, &r->calls->timeouts, NULL, WORK_SYSTEM);
+    if (held_overdue(r) != NULL) work_add(r, &r->calls->held_timeouts, NULL, WORK_SYSTEM);
 }
 
 /* A session can have 70,000 askers. Those that do not fit are answered after its end; the next
@@ -290,15 +264,16 @@ static void answer_expired(struct resolver *r, const struct asker *a)
         txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
         return;
     }
-    struct also *later = mem_alloc(sizeof *later);
+    struct call_copy *later = mem_alloc(sizeof *later);
 
     later->asker = *a;
     list_push(&r->calls->unanswered, &later->link);
+    work_add(r, &r->calls->late_answers, NULL, WORK_SYSTEM);
 }
 
 static struct asker unanswered_take(struct resolver *r)
 {
-    struct also *first = LIST_FIRST(&r->calls->unanswered, struct also, link);
+    struct call_copy *first = LIST_FIRST(&r->calls->unanswered, struct call_copy, link);
     const struct asker a = first->asker;
 
     list_remove(&first->link);
@@ -306,28 +281,28 @@ static struct asker unanswered_take(struct resolver *r)
     return a;
 }
 
-void lanes_answer_first(struct resolver *r)
+static void answer_late(struct resolver *r, struct work *w)
 {
     const struct asker a = unanswered_take(r);
 
     txn_refuse_unstored(r, &a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
+    if (!list_empty(&r->calls->unanswered)) work_continue(r, w);
 }
 
 static void call_answer_expired(struct resolver *r, const struct parked_call *c)
 {
     answer_expired(r, &c->asker);
-    LIST_EACH(at, &c->also) answer_expired(r, &CONTAINER_OF(at, struct also, link)->asker);
+    LIST_EACH(at, &c->copies) answer_expired(r, &CONTAINER_OF(at, struct call_copy, link)->asker);
 }
 
 /* Drops everything of the lane. */
-static void lane_empty(struct resolver *r, struct lane *lane, bool answers, struct list *orphans)
+static void lane_empty(struct resolver *r, struct lane *lane, bool answers)
 {
     while (!list_empty(&lane->calls)) {
         struct parked_call *c = LIST_FIRST(&lane->calls, struct parked_call, by_lane);
 
         if (answers) call_answer_expired(r, c);
-        if (orphans != NULL && c->has_cancel) call_orphan(r, c, orphans);
-        else call_drop(r, c);
+        call_drop(r, c);
     }
     while (!list_empty(&lane->helds)) {
         struct held_request *h = held_of_lane(lane->helds.next);
@@ -338,29 +313,21 @@ static void lane_empty(struct resolver *r, struct lane *lane, bool answers, stru
     lane_release(r, lane);
 }
 
-bool lane_has_cancels(const struct resolver *r, uint64_t session)
-{
-    const struct lane *lane = lane_find(r, session);
-
-    if (lane == NULL) return false;
-    LIST_EACH(at, &lane->calls)
-    {
-        if (CONTAINER_OF(at, struct parked_call, by_lane)->has_cancel) return true;
-    }
-    return false;
-}
-
-void lane_end(struct resolver *r, uint64_t session, struct list *orphans)
+void lane_end(struct resolver *r, uint64_t session)
 {
     struct lane *lane = lane_find(r, session);
 
-    if (lane != NULL) lane_empty(r, lane, true, orphans);
+    if (lane != NULL) lane_empty(r, lane, true);
 }
 
 void lanes_clear(struct resolver *r)
 {
     while (!list_empty(&r->calls->lanes_all)) {
-        lane_empty(r, LIST_FIRST(&r->calls->lanes_all, struct lane, by_all), false, NULL);
+        lane_empty(r, LIST_FIRST(&r->calls->lanes_all, struct lane, by_all), false);
     }
     while (!list_empty(&r->calls->unanswered)) (void) unanswered_take(r);
+    work_remove(&r->calls->timeouts);
+    work_remove(&r->calls->held_timeouts);
+    work_remove(&r->calls->late_answers);
+    work_remove(&r->calls->late_wakes);
 }

@@ -6,6 +6,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/resolver/calls/account.h"
+#include "core/resolver/calls/call_records.h"
 #include "core/resolver/rejected_request.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
@@ -21,18 +22,18 @@ struct parked_call *call_new(const struct asker *a, struct bytes request)
     *c = (struct parked_call){ .asker = *a, .request = bytes_of(c + 1, request.len) };
     memcpy(c + 1, request.ptr, request.len);
     list_init(&c->by_lane);
-    list_init(&c->by_ready);
+    work_init(&c->work, call_run_woken);
     list_init(&c->watches);
-    list_init(&c->also);
+    list_init(&c->copies);
     return c;
 }
 
-static struct also *also_of(struct list *link)
+static struct call_copy *copy_of(struct list *link)
 {
-    return CONTAINER_OF(link, struct also, link);
+    return CONTAINER_OF(link, struct call_copy, link);
 }
 
-static void also_drop(struct resolver *r, struct also *one)
+static void copy_drop(struct resolver *r, struct call_copy *one)
 {
     origin_remove(r, one->asker.origin, one->request_len);
     list_remove(&one->link);
@@ -44,32 +45,17 @@ static uint64_t hash_of(const struct resolver *r, uint64_t session, uint64_t seq
     return hash_u64(seq, hash_u64(session, r->seed));
 }
 
-static struct user_turns *turns_of(const struct parked_call *c)
-{
-    return c->account == NULL ? NULL : &c->account->calls;
-}
-
-const struct parked_call *calls_take_turn(struct resolver *r)
-{
-    struct parked_call *c = LIST_FIRST(&r->calls->turns, struct parked_call, by_turn);
-
-    user_turns_remove(turns_of(c), &r->calls->turns, &c->by_turn);
-    user_turns_push(turns_of(c), &r->calls->turns, &c->by_turn);
-    return c;
-}
-
 /* The call leaves its lane, which may be empty then. Its askers need no answer any more. */
 static void leave_lane(struct resolver *r, struct parked_call *c)
 {
     table_remove(&r->calls->by_seq, &c->link);
     list_remove(&c->by_lane);
-    user_turns_remove(turns_of(c), &r->calls->turns, &c->by_turn);
     lane_find(r, c->asker.session)->calls_count--;
     r->calls->count--;
     call_uncharge(r, c);
     origin_remove(r, c->asker.origin, c->asker_len);
-    LIST_EACH_SAFE(at, after, &c->also) also_drop(r, also_of(at));
-    c->also_count = 0;
+    LIST_EACH_SAFE(at, after, &c->copies) copy_drop(r, copy_of(at));
+    c->copies_count = 0;
 }
 
 void call_due_changed(struct resolver *r, struct parked_call *c)
@@ -85,34 +71,25 @@ void call_due_changed(struct resolver *r, struct parked_call *c)
     }
 }
 
-static void call_detach(struct resolver *r, struct parked_call *c)
+void call_drop(struct resolver *r, struct parked_call *c)
 {
     recalls_after_turn(r, writer_of(c), false, false);
     watches_drop(r, c);
     deadlines_remove(&r->calls->deadlines, &c->due);
-    ready_remove(r, c);
+    work_remove(&c->work);
     if (c->waits) leave_lane(r, c);
-}
-
-static void call_free(struct parked_call *c)
-{
     buf_fini(&c->until_gone);
     buf_fini(&c->sources);
+    buf_fini(&c->queue_notes);
     free(c);
 }
 
-void call_drop(struct resolver *r, struct parked_call *c)
-{
-    call_detach(r, c);
-    call_free(c);
-}
-
 /* Others who asked for the call hear its result, or, where none is stored, the same refusal. */
-static void answer_also(struct resolver *r, const struct parked_call *c)
+static void answer_copies(struct resolver *r, const struct parked_call *c)
 {
-    LIST_EACH(at, &c->also)
+    LIST_EACH(at, &c->copies)
     {
-        const struct asker *a = &also_of(at)->asker;
+        const struct asker *a = &copy_of(at)->asker;
         const bool stored =
             session_judge(&r->pending.view, a->session, a->seq, a->ack) != SESSION_WAITING;
 
@@ -125,7 +102,7 @@ void call_finish(struct resolver *r, struct parked_call *c)
 {
     struct lane *lane = c->waits ? lane_find(r, c->asker.session) : NULL;
 
-    answer_also(r, c);
+    answer_copies(r, c);
     call_drop(r, c);
     if (lane != NULL) lane_release(r, lane);
 }
@@ -154,7 +131,6 @@ void call_register(struct resolver *r, struct parked_call *c)
     c->order = ++r->calls->begun;
     c->since_ms = r->time_ms;
     list_push(&lane->calls, &c->by_lane);
-    user_turns_push(turns_of(c), &r->calls->turns, &c->by_turn);
     table_add(&r->calls->by_seq, &c->link, hash_of(r, c->asker.session, c->asker.seq));
     lane->calls_count++;
     r->calls->count++;
@@ -177,7 +153,7 @@ struct parked_call *call_repark(struct resolver *r, const struct parked_call *sa
     c->again_ms = saved->again_ms;
     c->recorded = saved->recorded;
     c->only_held = saved->only_held;
-    c->has_cancel = saved->has_cancel;
+    c->has_record = saved->has_record;
     call_due_changed(r, c);
     return c;
 }
@@ -191,30 +167,11 @@ const char *call_limit(const struct resolver *r, const struct parked_call *c)
         return "this session has reached the limit of 4096 waiting calls: cancel some, or "
                "open another session";
     }
-    if (!cluster_admit(r->calls->count + r->calls->orphans_count, c->usage,
-                       c->request.len)) {
+    if (!cluster_admit(r->calls->count, c->usage, c->request.len)) {
         return "the cluster has reached the limit of 65536 waiting calls: retry later";
     }
     return origin_admit(r, c->usage, c->asker.origin, c->request.len) ? NULL
                                                                       : ORIGIN_IS_FULL;
-}
-
-void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans)
-{
-    call_detach(r, c);
-    list_push(orphans, &c->by_lane);
-    r->calls->orphans_count++;
-    call_charge(r, c);
-}
-
-void call_orphan_drop(struct resolver *r, struct list *orphans)
-{
-    struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
-
-    list_remove(&c->by_lane);
-    r->calls->orphans_count--;
-    call_uncharge(r, c);
-    call_free(c);
 }
 
 /* After a rotation, a client reconnects with its user's new key, and the old one is removed.
@@ -224,6 +181,15 @@ static bool is_from_its_user(struct resolver *r, const struct parked_call *c,
 {
     return r->permissions.mode == ACCESS_CLOSED && principal_usage(r, a) == c->usage &&
            permissions_known(&r->permissions, r->tally.access_zxid, a->by);
+}
+
+static void change_key(struct resolver *r, struct parked_call *c, uint64_t by)
+{
+    c->asker.by = by;
+    if (!c->has_record) return;
+    txn_begin(r, 0, 0);
+    if (call_record_put(r, c))
+        (void) txn_commit(r, &(struct asker){ 0 }, 0, (struct bytes){ 0 });
 }
 
 /* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
@@ -248,9 +214,9 @@ static bool replace_asker(struct resolver *r, const struct parked_call *c,
 static bool replace_older_copy(struct resolver *r, struct parked_call *c,
                                const struct asker *a, size_t request_len)
 {
-    LIST_EACH(at, &c->also)
+    LIST_EACH(at, &c->copies)
     {
-        struct also *old = also_of(at);
+        struct call_copy *old = copy_of(at);
 
         if (replace_asker(r, c, &old->asker, &old->request_len, a, request_len))
             return true;
@@ -262,7 +228,7 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
                  size_t request_len)
 {
     struct parked_call *c = call_find(r, a->session, a->seq);
-    struct also *one;
+    struct call_copy *one;
 
     if (c == NULL) return false;
     /* Its server counts a placeholder as a write in flight, which must not wait. */
@@ -270,7 +236,7 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
         txn_refuse_unstored(r, a, ERR_BUSY, (struct bytes){ 0 });
         return true;
     }
-    if (a->by != c->asker.by && is_from_its_user(r, c, a)) c->asker.by = a->by;
+    if (a->by != c->asker.by && is_from_its_user(r, c, a)) change_key(r, c, a->by);
     const bool fits = origin_admit(r, c->usage, a->origin, request_len);
 
     if ((!fits || calls_are_many(r, request_len)) &&
@@ -282,21 +248,21 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
     }
     const size_t more = call_kept_bytes(c, sizeof *one) - call_kept_bytes(c, 0);
 
-    if (c->also_count == CALL_ASKERS_MAX ||
-        (c->also_count > 0 && !kept_admit(r, c->account, 0, more, NULL))) {
+    if (c->copies_count == CALL_ASKERS_MAX ||
+        (c->copies_count > 0 && !kept_admit(r, c->account, 0, more, NULL))) {
         /* Its server keeps a slot for it until it has an answer. */
-        txn_refuse_unstored(r, &also_of(c->also.next)->asker, ERR_BUSY,
+        txn_refuse_unstored(r, &copy_of(c->copies.next)->asker, ERR_BUSY,
                             (struct bytes){ 0 });
-        also_drop(r, also_of(c->also.next));
-        c->also_count--;
+        copy_drop(r, copy_of(c->copies.next));
+        c->copies_count--;
     }
     one = mem_zalloc(sizeof *one);
     one->asker = *a;
     one->asker.ack = 0; /* by the time of the answer, it could cover gigabytes of results */
     one->request_len = request_len;
     origin_add(r, a->origin, request_len);
-    list_push(&c->also, &one->link);
-    c->also_count++;
+    list_push(&c->copies, &one->link);
+    c->copies_count++;
     call_recharge(r, c);
     return true;
 }

@@ -1,10 +1,8 @@
-/* queue_entries.c -- removes a call from its wait queues when its `cancel` function cannot.
- *
- * An entry without a call would block its lock for every user. Only the tree knows the entries
- * after a leader change, so this searches the session's nodes for the layout of lua/api/line.c. */
+#include "core/resolver/calls/queue_entries.h"
+
 #include <inttypes.h>
 
-#include "core/resolver/calls/calls.h"
+#include "core/resolver/calls/call_records.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
@@ -12,9 +10,8 @@
 enum {
     SEARCH_NODES_MAX = 10000,
     SEARCH_US_MAX = 30000,
-    DELETIONS_MAX = 512, /* leaves room for the writes of triggers */
-    NODE_FUEL = 20,
-    PATH_BYTES_OF_A_FUEL = 8
+    DELETIONS_MAX = 512,    /* leaves room for the writes of triggers */
+    NOTES_BYTES_MAX = 4096, /* of one call; beyond that, a search finds them */
 };
 
 /* No permissions apply here, and a recipe can write a note that names any node of its caller.
@@ -50,17 +47,36 @@ static bool ends_with(struct bytes text, struct bytes end)
            bytes_equal(bytes_of(text.ptr + text.len - end.len, end.len), end);
 }
 
-void call_leave_queues(struct resolver *r, const struct asker *a)
+static void note_suffix(struct buf *out, const struct asker *a)
+{
+    buf_printf(out, "/calls/s%" PRIu64 "-%" PRIu64, a->session, a->seq);
+}
+
+void call_note_queues(struct resolver *r, struct parked_call *c)
+{
+    struct buf suffix = { 0 };
+
+    if (!c->knows_queues || r->tx.ops.len == 0) return;
+    note_suffix(&suffix, &c->asker);
+    for (size_t at = 0; at < r->tx.ops.len;) {
+        const struct op op = event_op_at(&r->tx.ops, &at);
+
+        if (op.kind == OP_CREATE && ends_with(op.path, buf_bytes(&suffix)))
+            buf_put_bytes(&c->queue_notes, op.path);
+    }
+    buf_fini(&suffix);
+    c->knows_queues = c->queue_notes.len <= NOTES_BYTES_MAX;
+    if (!c->knows_queues) buf_fini(&c->queue_notes);
+}
+
+static void search_notes(struct resolver *r, const struct asker *a, struct buf *notes)
 {
     struct kv_view *v = &r->pending.view;
     const uint64_t until_us = kv_took_us(v) + SEARCH_US_MAX;
     struct buf prefix = { 0 }, suffix = { 0 }, keys[2] = { 0 };
-    struct session s;
 
-    txn_begin(r, 0, UINT32_MAX);                  /* as events_follow() requires */
-    if (!session_read(v, a->session, &s)) return; /* its end deletes them */
     node_owner_prefix(&prefix, a->session);
-    buf_printf(&suffix, "/calls/s%" PRIu64 "-%" PRIu64, a->session, a->seq);
+    note_suffix(&suffix, a);
     struct bytes from = buf_bytes(&prefix);
 
     for (int i = 0; i < SEARCH_NODES_MAX && kv_took_us(v) < until_us; i++) {
@@ -69,11 +85,8 @@ void call_leave_queues(struct resolver *r, const struct asker *a)
 
         if (step == KV_NONE) break;
         from = buf_bytes(&keys[i % 2]);
-        r->fuel += NODE_FUEL + from.len / PATH_BYTES_OF_A_FUEL;
-        if (step != KV_FOUND || !ends_with(node_owner_key_path(from), buf_bytes(&suffix)))
-            continue;
-        if (leave_queue(&r->tx, node_owner_key_path(from)) != 0) break;
-        if (r->tx.ops_count >= DELETIONS_MAX) break;
+        if (step == KV_FOUND && ends_with(node_owner_key_path(from), buf_bytes(&suffix)))
+            buf_put_bytes(notes, node_owner_key_path(from));
     }
     buf_fini(&prefix);
     buf_fini(&suffix);
@@ -81,15 +94,46 @@ void call_leave_queues(struct resolver *r, const struct asker *a)
     buf_fini(&keys[1]);
 }
 
-void call_follow_leaving(struct resolver *r, const struct asker *a, const struct request *q,
-                         uint32_t began_cpu_ms, uint64_t fuel_before)
+static void leave_all(struct tx *t, uint64_t session, struct bytes notes)
 {
-    struct guarded_work work = request_work(a, q, "cancel");
+    const uint32_t ops_before = t->ops_count;
+    struct node n;
 
-    if (r->tx.ops.len == 0 || !quarantine_enter(r->quarantine, &work)) return;
-    work.began_cpu_ms = began_cpu_ms;
-    (void) events_follow_after(r, SCRIPT_CLOSED, usage_name(principal_usage(r, a)), false,
-                               r->fuel - fuel_before);
+    t->session = 0; /* as events_follow() requires */
+    t->ops_max = UINT32_MAX;
+    for (struct reader left = reader_of(notes);
+         reader_left(&left) > 0 && t->ops_count - ops_before < DELETIONS_MAX;) {
+        const struct bytes note = read_bytes(&left, SIZE_MAX);
+
+        if (!node_find(&t->over.view, note, &n) || n.owner != session) continue;
+        if (leave_queue(t, note) != 0) break;
+    }
+}
+
+static void leave_and_follow(struct resolver *r, const struct parked_call *c,
+                             const struct request *q, struct bytes notes)
+{
+    struct guarded_work work = request_work(&c->asker, q, "cancel");
+    const size_t from = r->tx.ops.len;
+
+    leave_all(&r->tx, c->asker.session, notes);
+    if (r->tx.ops.len == from || !quarantine_enter(r->quarantine, &work)) return;
+    events_follow_from(r, SCRIPT_CLOSED, usage_name(c->usage), from);
     quarantine_leave(r->quarantine, &work);
-    if (!txn_fits(r, 0)) call_leave_queues(r, a);
+    if (txn_fits(r, CALL_RECORD_PATH_BYTES + TXN_SMALL_BYTES_MAX)) return;
+    txn_begin(r, 0, UINT32_MAX);
+    leave_all(&r->tx, c->asker.session, notes);
+}
+
+void call_leave_queues(struct resolver *r, const struct parked_call *c,
+                       const struct request *q)
+{
+    struct buf found = { 0 };
+    struct session s;
+
+    if (!session_read(&r->pending.view, c->asker.session, &s))
+        return; /* its end deletes them */
+    if (!c->knows_queues) search_notes(r, &c->asker, &found);
+    leave_and_follow(r, c, q, buf_bytes(c->knows_queues ? &c->queue_notes : &found));
+    buf_fini(&found);
 }

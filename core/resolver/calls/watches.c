@@ -10,8 +10,6 @@
 
 enum {
     MALLOC_BYTES = 16,      /* what an allocation takes beside its content */
-    UNWATCH_FUEL = 5,
-    READ_FUEL = 50,
     READ_BYTES = 4096, /* of a node's data count as one more read */
     NAMES_MAX = 1000, /* of watches_would_wake() */
     SLEEP_READS_MAX = 4096, /* of one wake-up, to find the calls that need no run */
@@ -100,7 +98,12 @@ static void watches_finish(struct resolver *r, struct parked_call *c)
 {
     size_t count = 0;
 
-    LIST_EACH(l, &c->watches) count++;
+    LIST_EACH(l, &c->watches)
+    {
+        const struct bytes path = CONTAINER_OF(l, struct call_watch, by_call)->at->path;
+
+        if (count++ < EXPIRY_AWAITED_MAX) expiring_note_awaited(r, script_wait_path(path));
+    }
     c->has_few_paths = count <= FEW_PATHS;
     call_recharge(r, c);
     if (!c->has_few_paths) return;
@@ -204,7 +207,6 @@ void watches_drop(struct resolver *r, struct parked_call *c)
 {
     while (!list_empty(&c->watches)) {
         watch_free(r, LIST_FIRST(&c->watches, struct call_watch, by_call));
-        r->fuel += UNWATCH_FUEL;
     }
     c->watch_bytes = 0;
     call_recharge(r, c);
@@ -256,8 +258,9 @@ static void path_wake(struct resolver *r, struct bytes path)
 
     if (at == NULL || at->wake == r->calls->wakes) return;
     at->wake = r->calls->wakes;
-    if (!waiters_wake(r, at) && !r->calls->is_explaining && list_empty(&at->by_waking))
-        list_push(&r->calls->waking, &at->by_waking);
+    if (waiters_wake(r, at) || r->calls->is_explaining || !list_empty(&at->by_waking)) return;
+    list_push(&r->calls->waking, &at->by_waking);
+    work_add(r, &r->calls->late_wakes, NULL, WORK_SYSTEM);
 }
 
 /* What a call waits for that wants only the deletion: see script_wait_put_deletion(). */
@@ -319,7 +322,7 @@ static int compare_order(const void *a, const void *b)
 void call_ready(struct resolver *r, struct parked_call *c)
 {
     watches_drop(r, c);
-    ready_push(r, c);
+    work_add(r, &c->work, c->account, WORK_WOKEN_CALLS);
     if (c->again_ms == 0) return;
     c->again_ms = 0;
     call_due_changed(r, c);
@@ -334,7 +337,7 @@ static void woken_to_ready(struct resolver *r)
     const struct kv_view *v = &r->pending.view;
     const uint64_t began_us = kv_took_us(v);
 
-    r->fuel += r->calls->woken_count * WAKE_FUEL;
+    work_estimate(r, 0, r->calls->woken_bytes);
     qsort(r->calls->woken, r->calls->woken_count, sizeof *r->calls->woken, compare_order);
     for (size_t i = 0; i < r->calls->woken_count; i++) {
         struct parked_call *c = r->calls->woken[i];
@@ -344,7 +347,6 @@ static void woken_to_ready(struct resolver *r)
         if (kv_took_us(v) - began_us >= SLEEP_READS_US || !sleeps_on(r, c, &reads))
             call_ready(r, c);
     }
-    r->fuel += reads * READ_FUEL + (kv_took_us(v) - began_us) * FUEL_OF_A_US;
     r->calls->woken_count = 0;
 }
 
@@ -366,13 +368,15 @@ void watches_wake(struct resolver *r, struct bytes ops)
     woken_to_ready(r);
 }
 
-void watches_wake_more(struct resolver *r)
+void watches_wake_more(struct resolver *r, struct work *w)
 {
+    if (list_empty(&r->calls->waking)) return;
     struct call_watch_path *at = LIST_FIRST(&r->calls->waking, struct call_watch_path, by_waking);
 
     list_remove(&at->by_waking);
     if (!waiters_wake(r, at)) list_push(&r->calls->waking, &at->by_waking);
     woken_to_ready(r);
+    if (!list_empty(&r->calls->waking)) work_continue(r, w);
 }
 
 /* --- for people --- */

@@ -81,6 +81,10 @@ static bool index_scan(struct resolver *r, struct dependents *d)
             pending_next_name(r, BYTES_LIT(SCRIPT_DIRECTORY), &d->scanned);
 
         d->complete = step == KV_NONE;
+        if (step == KV_PAUSED && r->tx.io_budget != NULL) {
+            r->tx.io_budget->gave_way = true;
+            break;
+        }
         if (step != KV_FOUND) continue;
         note_written(r, buf_bytes(&d->scanned));
         stale_add(r, &r->pending.view, buf_bytes(&d->scanned));

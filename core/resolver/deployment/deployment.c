@@ -22,10 +22,10 @@ void deployments_clear(struct resolver *r)
     dependents_forget(r);
     buf_fini(&r->deployments->library_lists);
     leads_fini(&r->deployments->leads);
-    buf_fini(&r->deployments->recalling);
     buf_fini(&r->deployments->examined);
     buf_fini(&r->deployments->abortable);
     *r->deployments = (struct deployments){ .totals_max = r->deployments->totals_max };
+    leads_init(&r->deployments->leads);
 }
 
 static void wants_scan(struct resolver *r, const struct request *q, struct deployment *d)

@@ -12,12 +12,11 @@ struct deployments {
     struct buf library_lists;
     struct recipe_totals totals_max; /* tests lower it */
     struct leads leads;
-    bool behind;          /* the latest tick left migrations work to do */
-    struct buf recalling; /* the leads that wait for a recall, as buf_put_bytes() */
     /* The pending state, for the seeks of one visit to a migration. Earlier migrations may have left
      * gigabytes of deleted records. After a pause, the visit commits nothing and is repeated. */
     struct kv_pausable records;
     bool is_paused;
+    bool awaits_recall; /* the latest visit does */
     /* The leads that migration_is_aborted_by() has examined in the state at `examined_zxid`, and
      * those of them that have steps left. */
     struct buf examined, abortable;

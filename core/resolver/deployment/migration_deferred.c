@@ -1,60 +1,43 @@
 /* migration_deferred.c -- runs the work that a migration has held up (../triggers/deferred.h). */
 #include "core/base/check.h"
+#include "core/resolver/calls/cleanups.h"
 #include "core/resolver/deployment/migration_inside.h"
 #include "core/resolver/triggers/deferred.h"
 #include "core/tree/path.h"
 
-enum { DEFERRED_FUEL = 500 };
-
-static bool event_decode(struct reader *entry, struct script_event *event)
-{
-    event->kind = (enum op_kind) read_u8(entry);
-    event->cause = (enum script_cause) read_u8(entry);
-    event->path = read_bytes(entry, LONG_PATH_BYTES_MAX);
-    event->data = read_bytes(entry, SIZE_MAX);
-    event->before = read_bytes(entry, SIZE_MAX);
-    return !entry->bad && event->kind >= OP_CREATE && event->kind <= OP_DELETE &&
-           event->cause <= SCRIPT_EMPTIED && path_check_long(event->path) == 0;
-}
-
 /* A restored source has other triggers than the one that was held. They all run, once. */
-static void run_trigger(struct resolver *r, const struct migration *m, struct reader *entry)
+static void run_trigger(struct resolver *r, const struct migration *m,
+                        const struct deferred *d)
 {
-    const struct bytes recipe = read_bytes(entry, SCRIPT_NAME_BYTES_MAX);
-    const struct bytes function = read_bytes(entry, SCRIPT_NAME_BYTES_MAX);
-    const bool is_first = read_u8(entry) != 0;
-    const bool restored = m->s.failed && script_names_have(buf_bytes(&m->members), recipe);
+    const bool restored =
+        m->s.failed && script_names_have(buf_bytes(&m->members), d->recipe);
     struct events e = { .r = r, .fuel = SCRIPT_FUEL_MAX };
-    struct script_event event = { 0 };
-    const struct binding *b = NULL, *first = NULL;
+    const struct binding *b = NULL, *first = NULL, *last = NULL;
     int code = 0;
 
-    if (!event_decode(entry, &event) || (restored && !is_first)) return;
-    while (code == 0 && (b = trigger_next(r, b, recipe, event.path)) != NULL) {
-        if (!restored && (first != NULL || !bytes_equal(b->b.function, function))) continue;
+    if (restored && !d->is_first) return;
+    while (code == 0 && (b = trigger_next(r, b, d->recipe, d->event.path)) != NULL) {
+        if (!restored && (first != NULL || !bytes_equal(b->b.function, d->function)))
+            continue;
         if (first == NULL) first = b;
-        code = event_run(&e, &r->tx, b, &event);
+        code = event_run(&e, &r->tx, last = b, &d->event);
     }
     if (first == NULL) return;
     if (code == 0 && (code = events_hear(&e, &r->tx)) != 0)
-        script_undone(r, recipe, function);
+        script_undone(r, d->recipe, d->function);
     if (code == 0 || is_put_off(r)) return;
     txn_begin(r, 0, 0);
-    if (r->out.held) migration_defer_trigger(r, &r->tx, first, &event);
+    if (r->out.held) migration_defer_trigger(r, &r->tx, first, &d->event);
+    else if (cleanup_lacks_room(code)) cleanup_retry_trigger(r, &r->tx, last, &d->event);
 }
 
-static void run_cancel(struct resolver *r, struct reader *entry)
+static void run_entry(struct resolver *r, const struct migration *m, struct bytes entry)
 {
-    struct asker a = { .session = read_uint(entry) };
-    struct request q;
+    struct deferred d;
 
-    a.seq = read_uint(entry);
-    a.by = read_uint(entry);
-    a.began = read_uint(entry);
-    const struct bytes request = read_bytes(entry, SIZE_MAX);
-
-    if (entry->bad || request_decode(request, &q) != 0 || q.kind != REQUEST_CALL) return;
-    call_run_deferred_cancel(r, &a, request);
+    if (!deferred_decode(entry, &d)) return;
+    if (d.kind == DEFERRED_TRIGGER) run_trigger(r, m, &d);
+    else cleanup_deferred_call(r, &d.asker, d.request);
 }
 
 bool migration_run_deferred(struct resolver *r, const struct migration *m)
@@ -75,12 +58,9 @@ bool migration_run_deferred(struct resolver *r, const struct migration *m)
 
     if (runs) {
         buf_put_bytes_raw(&data, n.data);
-        struct reader entry = reader_of(buf_bytes(&data));
-
         try_begin(r, IO_BUDGET_LONG_TRIES + m->turn->pauses);
         txn_begin_try(r, 0, CALL_OPS_MAX);
-        if (read_u8(&entry) == DEFERRED_TRIGGER) run_trigger(r, m, &entry);
-        else run_cancel(r, &entry);
+        run_entry(r, m, buf_bytes(&data));
         if (try_end(r)) {
             r->deployments->is_paused = true;
             txn_begin(r, 0, 0);
@@ -88,7 +68,6 @@ bool migration_run_deferred(struct resolver *r, const struct migration *m)
         tx_finish(&r->tx);
         if (!txn_fits(r, MIGRATION_RECORDS_BYTES)) txn_begin(r, 0, 0);
         bookkeeping_delete(&r->tx, buf_bytes(&path));
-        r->fuel += DEFERRED_FUEL;
     }
     buf_fini(&path);
     buf_fini(&name);

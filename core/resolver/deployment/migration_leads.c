@@ -5,11 +5,10 @@
 #include "core/base/hash.h"
 #include "core/machine/migration_state.h"
 #include "core/resolver/deployment/deployments.h"
+#include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/txn/shares.h"
 #include "core/resolver/txn/pending_names.h"
 #include "core/tree/path.h"
-
-enum { CHILD_FUEL = 100, BYTES_PER_FUEL = 64 };
 
 static void add_if_lead(struct resolver *r, struct bytes name)
 {
@@ -22,37 +21,44 @@ static void add_if_lead(struct resolver *r, struct bytes name)
             return;
     }
     if (!migration_state_read(&r->pending.view, name, &s)) return;
-    r->fuel += s.at.len / BYTES_PER_FUEL;
     if (!bytes_equal(s.lead, name)) return;
     struct lead *lead = mem_zalloc(sizeof *lead);
-    struct user_usage *owner = owner_usage(r, name);
 
     buf_put_bytes_raw(&lead->name, name);
-    if (all->by_name.count == 0) {
-        list_init(&all->by_age);
-        list_init(&all->by_turn);
-    }
+    if (all->by_name.count == 0) list_init(&all->by_age);
     list_push(&all->by_age, &lead->by_age);
-    lead->turns = owner == NULL ? NULL : &owner->migrations;
-    user_turns_push(lead->turns, &all->by_turn, &lead->by_turn);
+    lead->owner = owner_usage(r, name);
+    work_init(&lead->work, migration_visit);
+    work_add(r, &lead->work, lead->owner, WORK_MIGRATIONS);
     table_add(&all->by_name, &lead->by_name, hash);
 }
 
 bool leads_load_some(struct resolver *r)
 {
     struct leads *all = &r->deployments->leads;
-    const uint64_t fuel_max = r->fuel + TURN_FUEL_MAX;
 
-    while (!all->complete && r->fuel < fuel_max) {
+    for (uint32_t i = 0; i < STEP_NODES_MAX && !all->complete; i++) {
         const enum kv_step step =
             pending_next_name(r, BYTES_LIT(SCRIPT_MIGRATIONS), &all->walked);
 
         all->complete = step == KV_NONE;
-        if (step != KV_FOUND) continue;
-        r->fuel += CHILD_FUEL;
+        if (step != KV_FOUND) break;
         add_if_lead(r, buf_bytes(&all->walked));
     }
     return all->complete;
+}
+
+static void load_step(struct resolver *r, struct work *w)
+{
+    if (leads_load_some(r)) return;
+    if (r->name_pauses > 0) work_put_off(r, w, false);
+    else work_continue(r, w);
+}
+
+void leads_init(struct leads *all)
+{
+    *all = (struct leads){ 0 };
+    work_init(&all->loading, load_step);
 }
 
 void leads_follow(struct resolver *r, struct bytes ops)
@@ -68,37 +74,9 @@ void leads_follow(struct resolver *r, struct bytes ops)
     }
 }
 
-struct lead *leads_first(struct leads *all)
-{
-    return LIST_FIRST(&all->by_turn, struct lead, by_turn);
-}
-
-void leads_skip(struct leads *all)
-{
-    struct lead *lead = leads_first(all);
-
-    list_remove(&lead->by_turn);
-    list_push(&all->by_turn, &lead->by_turn);
-}
-
-void leads_rotate(struct leads *all)
-{
-    struct lead *lead = leads_first(all);
-
-    user_turns_remove(lead->turns, &all->by_turn, &lead->by_turn);
-    user_turns_push(lead->turns, &all->by_turn, &lead->by_turn);
-}
-
-void leads_keep(struct leads *all, struct lead *lead)
-{
-    user_turns_keep(lead->turns != NULL ? lead->turns
-                                        : &(struct user_turns){ .queued = &lead->by_turn },
-                    &all->by_turn);
-}
-
 void leads_remove(struct leads *all, struct lead *lead)
 {
-    user_turns_remove(lead->turns, &all->by_turn, &lead->by_turn);
+    work_remove(&lead->work);
     list_remove(&lead->by_age);
     table_remove(&all->by_name, &lead->by_name);
     buf_fini(&lead->name);
@@ -108,7 +86,10 @@ void leads_remove(struct leads *all, struct lead *lead)
 
 void leads_fini(struct leads *all)
 {
-    while (all->by_name.count > 0) leads_remove(all, leads_first(all));
+    while (all->by_name.count > 0)
+        leads_remove(all, LIST_FIRST(&all->by_age, struct lead, by_age));
     table_fini(&all->by_name);
     buf_fini(&all->walked);
+    work_remove(&all->loading);
+    leads_init(all);
 }

@@ -9,42 +9,36 @@
 #include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/resolver/deployment/undo.h"
+#include "core/resolver/txn/work.h"
 
 struct resolver;
 
 struct lead {
     struct table_link by_name;
-    struct list by_age, by_turn;
-    uint64_t pass;            /* of migrations_run() that visited it last */
-    struct user_turns *turns; /* of its owner; may be NULL */
+    struct list by_age;
+    struct work work;
+    struct user_usage *owner; /* may be NULL */
     struct buf name;
     struct undo_steps steps;
     uint32_t pauses; /* of its seeks and deferred work, in consecutive visits */
+    uint32_t tries;  /* of its function that were put off in a row */
 };
 
 /* It may still have a lead whose migration has ended, until that lead's next turn. */
 struct leads {
     struct table by_name;
-    struct list by_age;  /* all; both lists are valid only while the table has an entry */
-    struct list by_turn; /* only one of each owner */
-    uint64_t pass;
+    struct list by_age; /* valid only while the table has an entry */
+    struct work loading;
     struct buf walked; /* the last child of SCRIPT_MIGRATIONS that was examined */
     bool complete;
 };
 
-/* Continues the walk for about one turn. Returns true once all leads are known. */
+/* Continues the walk for one step. Returns true once all leads are known. */
 bool leads_load_some(struct resolver *r);
 /* Call after `ops` have been committed. */
 void leads_follow(struct resolver *r, struct bytes ops);
-/* The lead whose turn it is. There must be one. */
-struct lead *leads_first(struct leads *all);
-/* The owner of the first lead goes last, and that lead remains its next one. */
-void leads_skip(struct leads *all);
-/* The owner of the first lead goes last, and continues with another lead. */
-void leads_rotate(struct leads *all);
-/* After leads_rotate() has passed `lead`: its owner comes first again. */
-void leads_keep(struct leads *all, struct lead *lead);
 void leads_remove(struct leads *all, struct lead *lead);
-void leads_fini(struct leads *all);
+void leads_init(struct leads *all);
+void leads_fini(struct leads *all); /* it can be used again */
 
 #endif

@@ -19,7 +19,6 @@ enum {
     SOURCES_BYTES_MAX = 48 << 20,
     /* That the put both creates and removes. An owner's limit on recipes does not count them. */
     TEMPORARY_MEMBERS_MAX = 8,
-    MEMBER_FUEL = 100,
 };
 
 /* --- data versions --- */
@@ -111,7 +110,6 @@ static void members_load(struct resolver *r, struct migration *m)
     for (size_t i = 0; !m->s.legacy && i < MEMBERS_MAX && reader_left(&plan) > 0; i++) {
         const struct bytes name = read_bytes(&plan, SCRIPT_NAME_BYTES_MAX);
 
-        r->fuel += MEMBER_FUEL;
         if (!migration_state_read(v, name, &s) || !bytes_equal(s.lead, m->s.lead)) continue;
         buf_put_bytes(&m->members, name);
     }
@@ -170,7 +168,6 @@ bool migration_next_step(struct resolver *r, const struct migration *m,
     *step = (struct migration_step){ 0 };
     while (step->version == 0 && reader_left(&members) > 0) {
         step->recipe = read_bytes(&members, SIZE_MAX);
-        r->fuel += MEMBER_FUEL;
         step->version = version_next(script_node_data(v, SCRIPT_EVENTS, step->recipe),
                                      data_version_read(v, step->recipe), &function);
         if (step->version != 0 &&
@@ -241,7 +238,6 @@ int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct 
     {
         const struct bytes lead = buf_bytes(&CONTAINER_OF(at, struct lead, by_age)->name);
 
-        r->fuel += MEMBER_FUEL;
         if (names_overlap(plan_read(&r->pending.view, lead, true), names, &name))
             return refuse_pinned(r, name, lead, why);
     }

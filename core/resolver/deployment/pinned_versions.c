@@ -10,15 +10,11 @@
 /* A new leader learns of the waiting calls only when their clients resend them. */
 enum { RESEND_MS = 60000 };
 /* One request can replace 1,024 recipes, and each would visit all waiting calls. */
-enum { SEARCH_FUEL_MAX = 2 * SCRIPT_FUEL_MAX };
+enum { VISITS_MAX = 2000000 };
 
 static bool call_uses(struct resolver *r, const struct parked_call *c, struct bytes recipe)
 {
-    const uint64_t before = r->calls_visited;
-
-    /* Not as fuel, which would count toward the request's budget for loading recipes. */
     r->calls_visited += 2 + c->sources.len / 128;
-    r->work += r->calls_visited / ENDING_FUEL - before / ENDING_FUEL;
     return bytes_equal(c->recipe, recipe) ||
            script_names_have(buf_bytes(&c->sources), recipe);
 }
@@ -33,7 +29,7 @@ bool version_is_pinned(struct resolver *r, struct bytes recipe, uint64_t from_zx
                        uint64_t until_zxid)
 {
     if (from_zxid <= r->zxid_inherited && calls_may_be_resent(r)) return true;
-    if (r->calls_visited >= SEARCH_FUEL_MAX) return true; /* a later put prunes it */
+    if (r->calls_visited >= VISITS_MAX) return true; /* a later put prunes it */
     LIST_EACH(at, &r->calls->lanes_all)
     {
         LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)

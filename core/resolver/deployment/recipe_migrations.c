@@ -5,16 +5,11 @@
 #include "core/machine/recipe_owner.h"
 #include "core/resolver/deployment/migration_inside.h"
 #include "core/resolver/deployment/undo.h"
-#include "core/resolver/txn/pacing.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
 enum {
-    STEP_FUEL = 1000, /* the cost of the bookkeeping in each step */
-    VISIT_FUEL = 100, /* of a migration that cannot proceed */
-    DELETE_FUEL = 1000,
-    DELETE_BYTES_PER_FUEL = 8,
     /* After this many consecutive writes without visible progress, a migration is assumed
      * to loop forever. A step shows no progress if it returns its starting position and
      * only sets nodes that the migration has already written. One such step is not an
@@ -29,10 +24,8 @@ static bool commit(struct resolver *r)
     static const struct asker nobody = { 0 };
 
     if (r->deployments->is_paused) return false;
-    if (txn_awaits_recall(r)) {
-        buf_put_bytes(&r->deployments->recalling, r->migrating);
-        return false;
-    }
+    r->deployments->awaits_recall = txn_awaits_recall(r);
+    if (r->deployments->awaits_recall) return false;
     return txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 }) == 0;
 }
 
@@ -69,7 +62,7 @@ static bool position_fits(struct resolver *r, const struct lead *lead, size_t le
     if (len <= BYTES_FREE) return true;
     LIST_EACH(at, &r->deployments->leads.by_age)
     {
-        count += CONTAINER_OF(at, struct lead, by_age)->turns == lead->turns;
+        count += CONTAINER_OF(at, struct lead, by_age)->owner == lead->owner;
     }
     return len * count <= BYTES_SHARED;
 }
@@ -173,7 +166,7 @@ static bool step_forward(struct resolver *r, struct migration *m,
     struct migration_state next = m->s;
     struct undo_summary summary;
 
-    try_begin_due(r, DUE_MIGRATION, step->recipe);
+    try_begin(r, m->turn->tries);
     int code = step_run(r, step, member.s.at, &at);
     const bool has_run = code == 0 && !is_put_off(r);
 
@@ -181,9 +174,10 @@ static bool step_forward(struct resolver *r, struct migration *m,
         buf_clear(&r->tx.why);
         code = undo_record_step(r, &next, &m->turn->steps, &summary);
     }
-    const bool later = try_end_due(r) || r->due_put_off ||
-                       (!has_run && code == ERR_BUSY && waits_for_newer(r, m));
+    const bool put_off = try_end(r);
+    const bool later = put_off || (!has_run && code == ERR_BUSY && waits_for_newer(r, m));
 
+    m->turn->tries = put_off ? m->turn->tries + 1 : 0;
     if (has_run && !later) {
         if (code == 0)
             code = step_record(r, m->turn, &next, is_lead ? &next : &member.s,
@@ -252,24 +246,21 @@ static bool delete_records(struct resolver *r, struct bytes name)
 {
     struct buf top = { 0 }, plan = { 0 };
     struct tree_walk w;
-    uint64_t fuel = 0;
-    struct node n;
+    uint32_t count = 0;
 
     migration_path(&top, name, "");
     migration_path(&plan, name, MIGRATION_PLAN);
     tree_walk_init(&w, &r->deployments->records.view, buf_bytes(&top), BYTES_LIT(""));
-    while (fuel < SCRIPT_FUEL_MAX / 2 && tree_walk_up(&w) && w.path.len > top.len) {
+    while (count < STEP_NODES_MAX && tree_walk_up(&w) && w.path.len > top.len) {
         if (bytes_equal(buf_bytes(&w.path), buf_bytes(&plan))) continue;
-        CHECK(node_find(&r->pending.view, buf_bytes(&w.path), &n));
-        fuel += DELETE_FUEL + n.data.len / DELETE_BYTES_PER_FUEL;
+        count++;
         bookkeeping_delete(&r->tx, buf_bytes(&w.path));
         if (tx_step_is_full(&r->tx)) break;
     }
     tree_walk_fini(&w);
     buf_fini(&top);
     buf_fini(&plan);
-    r->fuel += fuel;
-    return fuel > 0;
+    return count > 0;
 }
 
 /* Deletes the migration's nodes in /tidelock/migrations, which unblocks calls to the
@@ -291,14 +282,12 @@ static bool release_members(struct resolver *r, const struct migration *m)
     return true;
 }
 
-static bool uses_one_of(struct resolver *r, struct kv_view *names,
-                        const struct parked_call *c)
+static bool uses_one_of(struct kv_view *names, const struct parked_call *c)
 {
     struct reader sources = reader_of(buf_bytes(&c->sources));
     struct bytes name = c->recipe, unused;
 
     while (!kv_get(names, name, &unused)) {
-        r->fuel++;
         if (reader_left(&sources) == 0) return false;
         name = read_bytes(&sources, SIZE_MAX);
     }
@@ -331,8 +320,7 @@ static void wake_calls(struct resolver *r, const struct migration *m)
         {
             struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
 
-            r->fuel += CALL_VISIT_FUEL;
-            if (list_empty(&c->by_ready) && uses_one_of(r, &members.view, c))
+            if (!work_is_pending(&c->work) && uses_one_of(&members.view, c))
                 wake_call(r, c, &woken_bytes);
         }
     }
@@ -354,7 +342,7 @@ static bool run_finish(struct resolver *r, const struct migration *m)
 
 /* --- scheduling --- */
 
-/* Runs one transaction of the migration. Returns false if it cannot proceed. */
+/* Runs one transaction of the migration. Returns false if it must wait for a later tick. */
 static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
 {
     struct guarded_work work = background_work("migration", m->s.lead);
@@ -363,7 +351,6 @@ static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
 
     if (background_enter(r, &work) != 0) return false;
     r->migrating = m->s.lead;
-    r->fuel += STEP_FUEL;
     m->turn = lead;
     d->is_paused = false;
     (void) kv_pausable_init(&d->records, &r->pending.view, lead->pauses, &d->is_paused);
@@ -373,70 +360,27 @@ static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
     else ran = run_undo(r, m);
     r->migrating = (struct bytes){ 0 };
     lead->pauses = d->is_paused ? lead->pauses + 1 : 0;
-    if (d->is_paused) r->fuel += TURN_FUEL_MAX;
     (void) background_leave(r, &work);
-    return ran || d->is_paused;
+    return ran && !d->is_paused;
 }
 
-/* Visits the first lead. Returns false if nothing has changed. A lead keeps its place while its owner
- * is paused, or the same one could come first after every pause. */
-static bool visit(struct resolver *r, struct lead *lead)
+void migration_visit(struct resolver *r, struct work *w)
 {
-    struct leads *all = &r->deployments->leads;
+    struct lead *lead = CONTAINER_OF(w, struct lead, work);
     const struct bytes name = buf_bytes(&lead->name);
     struct migration m;
-    bool changed = true;
 
-    r->fuel += VISIT_FUEL;
-    if (script_names_have(buf_bytes(&r->deployments->recalling), name)) {
-        leads_rotate(all);
-        return false;
-    }
-    const struct paced_work work = pacing_of_migration(r, name);
-
-    if (pacing_pauses(r, &work)) {
-        leads_skip(all);
-        return false;
-    }
-    leads_rotate(all);
-    if (migration_load(r, name, &m) && bytes_equal(m.s.lead, name)) {
-        changed = run_one(r, &m, lead);
-        if (changed && resolver_room(r)) leads_keep(all, lead);
-    } else {
-        leads_remove(all, lead);
-    }
+    r->deployments->awaits_recall = false;
+    if (!migration_load(r, name, &m) || !bytes_equal(m.s.lead, name))
+        leads_remove(&r->deployments->leads, lead);
+    else if (!resolver_is_suspended(r) && run_one(r, &m, lead)) work_continue(r, w);
+    else work_put_off(r, w, r->deployments->awaits_recall);
     migration_fini(&m);
-    pacing_charge(r, &work, 0);
-    return changed;
 }
 
-/* Runs the migrations in turn, until the batch is full or a complete pass runs nothing. An owner keeps
- * its turn until the tick ends, or its cheap steps would alternate with another's expensive ones. */
-void migrations_run(struct resolver *r)
+void migrations_poll(struct resolver *r)
 {
-    struct deployments *d = r->deployments;
-    struct leads *all = &d->leads;
-    const struct lead *first_skipped = NULL; /* since the latest visit */
+    struct leads *all = &r->deployments->leads;
 
-    if (r->scripts == NULL) return;
-    if (resolver_room(r)) (void) leads_load_some(r);
-    all->pass++;
-    while (all->by_name.count > 0 && leads_first(all) != first_skipped) {
-        struct lead *lead = leads_first(all);
-
-        if (!resolver_room(r) || r->due_put_off) {
-            d->behind = true;
-            return;
-        }
-        r->fuel++;
-        if (lead->pass == all->pass) { /* its owner has nothing more in this pass */
-            if (first_skipped == NULL) first_skipped = lead;
-            leads_skip(all);
-            continue;
-        }
-        first_skipped = NULL;
-        lead->pass = all->pass;
-        if (visit(r, lead)) all->pass++;
-    }
-    d->behind = !all->complete;
+    if (!all->complete) work_add(r, &all->loading, NULL, WORK_MIGRATIONS);
 }

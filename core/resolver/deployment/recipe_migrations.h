@@ -35,6 +35,7 @@
 
 struct resolver;
 struct want;
+struct work;
 
 /* --- called while recipes are being stored; error messages go to `why` --- */
 
@@ -54,7 +55,8 @@ int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct 
 bool migration_is_aborted_by(struct resolver *r, const struct want *w);
 void migration_abort(struct resolver *r, struct bytes member);
 
-/* Runs as many steps as the batch has capacity for. */
-void migrations_run(struct resolver *r);
+void migrations_poll(struct resolver *r); /* in each tick */
+/* The step of a `struct lead`: one transaction of its migration. */
+void migration_visit(struct resolver *r, struct work *w);
 
 #endif

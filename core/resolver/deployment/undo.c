@@ -29,10 +29,6 @@ enum {
     /* The undo creates the missing parents of a long path in portions. Each portion covers
      * this many bytes of the path, and writes at most 512 KiB. */
     PARENTS_STEP_BYTES = 256,
-    CHANGE_FUEL = 300,
-    BYTES_PER_FUEL = 8,
-    SLICE_FUEL = 250, /* to read the zxid of a slice */
-    SLICE_BYTES_PER_FUEL = 64,
 };
 
 /* The flags in the last byte of an UNDO_NOTE record. */
@@ -120,9 +116,7 @@ static void step_load(struct resolver *r, struct undo_log *log, struct undo_step
 {
     struct node n;
 
-    r->fuel += SLICE_FUEL;
     if (node_read(log->view, log_path(log, "", steps->next), &n)) {
-        r->fuel += n.data.len / SLICE_BYTES_PER_FUEL;
         buf_put(&steps->zxids, &n.czxid, sizeof n.czxid);
         steps->next++;
     } else {
@@ -138,15 +132,17 @@ bool undo_load_steps(struct resolver *r, const struct migration_state *s,
                      struct undo_steps *steps)
 {
     const uint64_t end = s->phase == MIGRATION_RUNNING ? s->slices : s->steps;
-    const uint64_t fuel_max = r->fuel + TURN_FUEL_MAX;
     struct undo_log log = log_of(r, s, steps);
 
     if (steps->began != s->began) {
         buf_fini(&steps->zxids);
         *steps = (struct undo_steps){ .began = s->began };
     }
-    while (steps->next < end && r->fuel < fuel_max && !r->deployments->is_paused)
+    for (uint32_t i = 0;
+         i < STEP_NODES_MAX && steps->next < end && !r->deployments->is_paused; i++) {
         step_load(r, &log, steps, end);
+        if (scheduler_should_yield(r->scheduler)) break;
+    }
     buf_fini(&log.path);
     return steps->next >= end;
 }
@@ -592,7 +588,6 @@ void undo_some(struct resolver *r, struct migration_state *s,
         s->undo_left =
             changes_undo(&log, (const struct undo_change *) (void *) changes.ptr, left);
         s->slices = s->undo_left > 0 ? number + 1 : number;
-        r->fuel += (left - s->undo_left) * CHANGE_FUEL + n.data.len / BYTES_PER_FUEL;
     } else {
         s->slices = 0;
     }
@@ -614,7 +609,6 @@ void undo_put(struct resolver *r, const struct migration_state *s)
          left > 0 && log.tx->ops.len < REQUEST_BYTES_MAX + PUT_BYTES_MAX; left--) {
         (void) change_undo(
             &log, (const struct undo_change *) (void *) changes.ptr + left - 1, true);
-        r->fuel += CHANGE_FUEL;
     }
     buf_fini(&records);
     buf_fini(&changes);

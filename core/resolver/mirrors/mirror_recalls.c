@@ -76,8 +76,9 @@ void recalls_note_busy(struct resolver *r)
     r->mirrors->busy_ms = r->now_ms;
 }
 
-void recalls_note_pause(struct resolver *r)
+void recalls_note_backlog(struct resolver *r)
 {
+    recalls_note_busy(r);
     for (uint32_t i = 0; i < r->mirrors->subtrees.count; i++) {
         struct subtree_leases *s = &r->mirrors->of[i];
 
@@ -225,8 +226,8 @@ static void resume(struct resolver *r, uint64_t now_ms)
     }
     m->idle_turns = 0;
     m->busy_ms = now_ms;
-    r->gave_way = true;    /* requests and woken calls: resolver_prefetch_subtree() */
-    r->due_put_off = true; /* the next tick must come within the quiet time */
+    r->gave_way = true; /* for requests: resolver_prefetch_subtree() */
+    work_resume(r, &r->work_lists.recalling);
     r->hooks->recalled(r);
 }
 

@@ -61,10 +61,10 @@ bool txn_awaits_recall(struct resolver *r);
 bool txn_put_off_for_recall(struct resolver *r);
 /* L4. A leader that has nothing to resolve has no writer that waits for its turn. */
 void recalls_note_turn(struct resolver *r);
-void recalls_note_busy(struct resolver *r); /* also for work whose user is paused */
-/* Background work is paused (pacing.h). It may have caused a recall, and would never get its turn
- * if new leases came first. */
-void recalls_note_pause(struct resolver *r);
+void recalls_note_busy(struct resolver *r);
+/* Work is left for a later turn. It may have caused a recall, and would never get its turn if new
+ * leases came first. */
+void recalls_note_backlog(struct resolver *r);
 /* After each attempt at a request, a waiting call or a step of a session's end. */
 void recalls_after_turn(struct resolver *r, struct writer_id id, bool is_put_off,
                         bool awaits_recall);

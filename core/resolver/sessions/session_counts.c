@@ -12,10 +12,7 @@ void session_count(struct resolver *r, uint64_t id)
 {
     struct user_usage *u = session_usage(r, id);
 
-    if (u == NULL) return;
-    if (expiry_mark(r->sessions->expiry, id) != NULL)
-        expiry_assign(r->sessions->expiry, id, u->link.hash);
-    if (session_counted(r, id)) u->used[SHARE_SESSIONS]++;
+    if (u != NULL && session_counted(r, id)) u->used[SHARE_SESSIONS]++;
 }
 
 void session_uncount(struct resolver *r, struct user_usage *u, uint64_t id)

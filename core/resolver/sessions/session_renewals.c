@@ -127,7 +127,7 @@ void renewals_load_some(struct resolver *r)
             return;
         }
         if (session_read(&r->pending.view, n->at, &s)) inherit(r, &s);
-        else lease_ending_found(r, n->at);
+        else ending_found(r, n->at);
         session_count(r, n->at);
     }
 }
@@ -138,10 +138,27 @@ void renewals_start(struct resolver *r)
     renewals_load_some(r);
 }
 
-void renewals_tick(struct resolver *r)
+static void renewals_step(struct resolver *r, struct work *w)
 {
+    const struct renewals *n = &r->sessions->renewals;
+
     renewals_load_some(r);
     mark_due(r);
+    if (n->to_mark.len > 0) work_continue(r, w);
+}
+
+void renewals_poll(struct resolver *r)
+{
+    struct renewals *n = &r->sessions->renewals;
+
+    if (!n->loaded || n->to_mark.len > 0) work_add(r, &n->work, NULL, WORK_SYSTEM);
+}
+
+void renewals_init(struct renewals *n)
+{
+    *n = (struct renewals){ 0 };
+    idle_sessions_init(&n->before);
+    work_init(&n->work, renewals_step);
 }
 
 void renewals_clear(struct resolver *r)
@@ -149,8 +166,8 @@ void renewals_clear(struct resolver *r)
     idle_sessions_fini(&r->sessions->renewals.before);
     buf_fini(&r->sessions->renewals.to_mark);
     buf_fini(&r->sessions->renewals.to_lift);
-    r->sessions->renewals = (struct renewals){ 0 };
-    idle_sessions_init(&r->sessions->renewals.before);
+    work_remove(&r->sessions->renewals.work);
+    renewals_init(&r->sessions->renewals);
     expiry_clear(r->sessions->expiry);
 }
 

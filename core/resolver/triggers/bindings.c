@@ -135,7 +135,7 @@ static void binding_add(struct resolver *r, struct bytes recipe,
     b->literal_len = pattern_literal_len(from->pattern);
     b->b.function = copy(&room, from->function);
     if (*newest != NULL && bytes_cmp((*newest)->recipe, recipe) <= 0) at = &(*newest)->next;
-    for (; *at != NULL && bytes_cmp((*at)->recipe, recipe) <= 0; r->fuel++)
+    for (; *at != NULL && bytes_cmp((*at)->recipe, recipe) <= 0;)
         at = &(*at)->next;
     b->next = *at;
     *at = *newest = b;

@@ -12,15 +12,38 @@ enum { OVERDRAFT_BYTES = 16 << 20, OVERDRAFT_BYTES_MIN = 128, RECORD_PATH_BYTES 
 
 /* Each trigger gets its own copy of an event. Small entries often clean up, so they may exceed the
  * tree's limit while the queue is short. A full disk has one budget for all queues. */
-static bool tree_has_room(struct tx *t, const struct node *lead, struct bytes entry)
+static bool tree_has_room(struct tx *t, const struct node *queue, struct bytes entry)
 {
     const size_t bytes = entry.len > OVERDRAFT_BYTES_MIN ? entry.len : OVERDRAFT_BYTES_MIN;
 
-    if (entry.len <= SMALL_ENTRY_BYTES_MAX && lead->children < OVERDRAFT_BYTES / bytes)
+    if (entry.len <= SMALL_ENTRY_BYTES_MAX && queue->children < OVERDRAFT_BYTES / bytes)
         return !t->full ||
                tx_take_reserve(t, entry.len + tree_overhead_bytes(RECORD_PATH_BYTES));
     return !t->full &&
            (t->limits.bytes == 0 || t->tally.bytes + entry.len <= t->limits.bytes);
+}
+
+/* `path` is that of the queue, and is changed. */
+static bool append(struct tx *t, struct buf *path, const struct node *queue,
+                   struct bytes entry)
+{
+    if (entry.len > REQUEST_BYTES_MAX || !tree_has_room(t, queue, entry)) return false;
+    buf_printf(path, "/" DEFERRED_PREFIX "%020" PRIu64, queue->created);
+    return bookkeeping_put(t, buf_bytes(path), entry);
+}
+
+static bool enqueue_retry(struct resolver *r, struct tx *t, struct bytes entry)
+{
+    struct buf path = { 0 };
+    struct node queue = { 0 };
+
+    buf_put_text(&path, CLEANUP_RETRIES);
+    (void) node_find(&t->over.view, buf_bytes(&path), &queue);
+    const bool queued = append(t, &path, &queue, entry);
+
+    buf_fini(&path);
+    if (r->triggers->retry_ms == 0) r->triggers->retry_ms = r->now_ms + BACKGROUND_RETRY_MS;
+    return queued;
 }
 
 /* Appends to the queue of the migration that held the last run. */
@@ -32,15 +55,10 @@ static bool enqueue(struct resolver *r, struct tx *t, struct bytes entry)
     struct buf path = { 0 };
     struct node lead;
 
-    if (entry.len > REQUEST_BYTES_MAX || !migration_state_read(&t->over.view, member, &s)) {
-        return false;
-    }
+    if (!migration_state_read(&t->over.view, member, &s)) return false;
     migration_path(&path, s.lead, "");
-    const bool fits =
-        node_read(&t->over.view, buf_bytes(&path), &lead) && tree_has_room(t, &lead, entry);
-
-    if (fits) buf_printf(&path, "/" DEFERRED_PREFIX "%020" PRIu64, lead.created);
-    const bool queued = fits && bookkeeping_put(t, buf_bytes(&path), entry);
+    const bool queued =
+        node_read(&t->over.view, buf_bytes(&path), &lead) && append(t, &path, &lead, entry);
 
     buf_fini(&path);
     return queued;
@@ -63,20 +81,74 @@ const struct binding *trigger_next(struct resolver *r, const struct binding *b,
     return b;
 }
 
+static void encode_trigger(struct resolver *r, struct buf *entry, const struct binding *b,
+                           const struct script_event *event)
+{
+    buf_put_u8(entry, DEFERRED_TRIGGER);
+    buf_put_bytes(entry, b->recipe);
+    buf_put_bytes(entry, b->b.function);
+    buf_put_u8(entry, trigger_next(r, NULL, b->recipe, event->path) == b);
+    buf_put_u8(entry, (uint8_t) event->kind);
+    buf_put_u8(entry, (uint8_t) event->cause);
+    buf_put_bytes(entry, event->path);
+    buf_put_bytes(entry, event->data);
+    buf_put_bytes(entry, event->before);
+}
+
+void deferred_encode_cancel(struct buf *entry, const struct asker *a, struct bytes request)
+{
+    buf_put_u8(entry, DEFERRED_CANCEL);
+    buf_put_uint(entry, a->session);
+    buf_put_uint(entry, a->seq);
+    buf_put_uint(entry, a->by);
+    buf_put_uint(entry, a->began);
+    buf_put_bytes(entry, request);
+    buf_put_u8(entry, 0); /* makes release 0.4.0 check the caller's permissions too */
+}
+
+static bool decode_trigger(struct reader *entry, struct deferred *d)
+{
+    struct script_event *event = &d->event;
+
+    d->recipe = read_bytes(entry, SCRIPT_NAME_BYTES_MAX);
+    d->function = read_bytes(entry, SCRIPT_NAME_BYTES_MAX);
+    d->is_first = read_u8(entry) != 0;
+    event->kind = (enum op_kind) read_u8(entry);
+    event->cause = (enum script_cause) read_u8(entry);
+    event->path = read_bytes(entry, LONG_PATH_BYTES_MAX);
+    event->data = read_bytes(entry, SIZE_MAX);
+    event->before = read_bytes(entry, SIZE_MAX);
+    return !entry->bad && event->kind >= OP_CREATE && event->kind <= OP_DELETE &&
+           event->cause <= SCRIPT_EMPTIED && path_check_long(event->path) == 0;
+}
+
+static bool decode_cancel(struct reader *entry, struct deferred *d)
+{
+    struct request q;
+
+    d->asker.session = read_uint(entry);
+    d->asker.seq = read_uint(entry);
+    d->asker.by = read_uint(entry);
+    d->asker.began = read_uint(entry);
+    d->request = read_bytes(entry, SIZE_MAX);
+    return !entry->bad && request_decode(d->request, &q) == 0 && q.kind == REQUEST_CALL;
+}
+
+bool deferred_decode(struct bytes entry, struct deferred *d)
+{
+    struct reader reader = reader_of(entry);
+
+    *d = (struct deferred){ .kind = read_u8(&reader) };
+    return d->kind == DEFERRED_TRIGGER ? decode_trigger(&reader, d)
+                                       : decode_cancel(&reader, d);
+}
+
 void migration_defer_trigger(struct resolver *r, struct tx *t, const struct binding *b,
                              const struct script_event *event)
 {
     struct buf entry = { 0 };
 
-    buf_put_u8(&entry, DEFERRED_TRIGGER);
-    buf_put_bytes(&entry, b->recipe);
-    buf_put_bytes(&entry, b->b.function);
-    buf_put_u8(&entry, trigger_next(r, NULL, b->recipe, event->path) == b);
-    buf_put_u8(&entry, (uint8_t) event->kind);
-    buf_put_u8(&entry, (uint8_t) event->cause);
-    buf_put_bytes(&entry, event->path);
-    buf_put_bytes(&entry, event->data);
-    buf_put_bytes(&entry, event->before);
+    encode_trigger(r, &entry, b, event);
     if (!enqueue(r, t, buf_bytes(&entry))) report_lost(r, b->recipe, b->b.function);
     buf_fini(&entry);
 }
@@ -87,16 +159,29 @@ bool migration_defer_cancel(struct resolver *r, const struct asker *a, struct by
     struct request q;
 
     CHECK(request_decode(request, &q) == 0);
-    buf_put_u8(&entry, DEFERRED_CANCEL);
-    buf_put_uint(&entry, a->session);
-    buf_put_uint(&entry, a->seq);
-    buf_put_uint(&entry, a->by);
-    buf_put_uint(&entry, a->began);
-    buf_put_bytes(&entry, request);
-    buf_put_u8(&entry, 0); /* makes release 0.4.0 check the caller's permissions too */
+    deferred_encode_cancel(&entry, a, request);
     const bool queued = enqueue(r, &r->tx, buf_bytes(&entry));
 
     if (!queued) report_lost(r, q.recipe, q.function);
     buf_fini(&entry);
     return queued;
+}
+
+void cleanup_retry_trigger(struct resolver *r, struct tx *t, const struct binding *b,
+                           const struct script_event *event)
+{
+    struct buf entry = { 0 };
+
+    encode_trigger(r, &entry, b, event);
+    (void) enqueue_retry(r, t, buf_bytes(&entry)); /* the failure is logged already */
+    buf_fini(&entry);
+}
+
+void cleanup_retry_cancel(struct resolver *r, const struct asker *a, struct bytes request)
+{
+    struct buf entry = { 0 };
+
+    deferred_encode_cancel(&entry, a, request);
+    (void) enqueue_retry(r, &r->tx, buf_bytes(&entry));
+    buf_fini(&entry);
 }

@@ -14,7 +14,6 @@
 #include "core/machine/recipe_owner.h"
 #include "core/machine/migration_state.h"
 #include "core/resolver/triggers/triggers.h"
-#include "core/resolver/txn/pacing.h"
 #include "core/resolver/txn/shares.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_meter.h"
@@ -133,17 +132,12 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
     t->reserved_allowed = t->track_reads = false;
     t->read_only = b->b.validates;
     script_result_clear(&r->out);
-    const uint64_t slow_fuel = slow_script_fuel(r);
-    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
-
     r->scripts->run(r->scripts, &call, t, &r->out);
-    pacing_note_trigger(r, b->recipe, quarantine_cpu_ms(r->quarantine) - began_cpu_ms);
     t->read_only = false;
     t->reserved_allowed = reserved_allowed;
     t->track_reads = track_reads;
-    r->fuel += r->out.fuel + slow_script_fuel(r) - slow_fuel;
+    r->fuel += r->out.fuel;
     r->runs++;
-    r->foreign_runs += b->owner.name[0] != '\0' && !bytes_equal(bytes_str(b->owner.name), e->user);
     e->fuel -= r->out.fuel < e->fuel ? r->out.fuel : e->fuel;
     if (r->out.outcome == SCRIPT_WAIT) {
         (void)fail(r, ERR_SCRIPT_FAILED, "a trigger cannot wait");

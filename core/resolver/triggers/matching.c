@@ -156,7 +156,7 @@ static void report_skipped(struct resolver *r, struct binding *b, struct bytes p
                                       .function = b->b.function,
                                       .steps = r->steps };
 
-    if (r->now_ms < b->next_report_ms || r->match_steps + *steps > MATCH_STEPS_SLOW ||
+    if (r->now_ms < b->next_report_ms || r->match_steps + *steps > MATCH_STEPS_MAX / 16 ||
         r->scripts->skipped == NULL || !pattern_fits(b, path, steps))
         return;
     b->next_report_ms = r->now_ms + REPORT_MS;
@@ -193,8 +193,6 @@ static struct binding *first_that_fits(struct resolver *r, struct binding *b,
         if (state == HIDDEN) report_skipped(r, b, path, &steps);
         else if (fits) break;
     }
-    r->runs +=
-        r->match_steps <= MATCH_STEPS_SLOW && r->match_steps + steps > MATCH_STEPS_SLOW;
     r->match_steps += steps;
     r->fuel += steps / MATCH_STEPS_OF_A_FUEL;
     return b;

@@ -1,8 +1,7 @@
 /* timer_queue.c -- runs the one-shot timers of `tx:later` (core/machine/later.h).
  *
  * A run deletes the timer's node. If the function fails, the node moves to the recipe's retry
- * directory instead, so the timer is not lost and does not delay the timers after it. So does
- * a built-in recipe's timer whose user has used up its allowance (txn/pacing.h). */
+ * directory instead, so the timer is not lost and does not delay the timers after it. */
 #include <inttypes.h>
 
 #include "core/base/errors.h"
@@ -10,14 +9,12 @@
 #include "core/machine/later_share.h"
 #include "core/resolver/background.h"
 #include "core/resolver/triggers/triggers.h"
-#include "core/resolver/txn/pacing.h"
 #include "core/tree/path.h"
 
 enum {
     RETRY_MS_MIN = 1000,
     RETRY_MS_MAX = 300000,
     RECALL_RETRY_MS = MIRROR_QUIET_MS / 2, /* before new leases are granted */
-    ENTRY_FUEL = 300,
 };
 
 /* The next timer of a directory. `later` borrows from `path` and `data`. */
@@ -123,7 +120,7 @@ static int entry_call(struct resolver *r, struct timer *t, const struct queued_t
 
     if (e->payer == NULL) return timer_call(r, t, &event, NULL);
     if (!quarantine_enter(r->quarantine, &work)) {
-        (void) try_end_due(r);
+        (void) try_end(r);
         return timer_reject(r, t, ERR_QUARANTINED, QUARANTINE_WHY);
     }
     const int code = timer_call(r, t, &event, NULL);
@@ -132,35 +129,27 @@ static int entry_call(struct resolver *r, struct timer *t, const struct queued_t
     return code;
 }
 
-static bool entry_move(struct resolver *r, struct timer *t, const struct queued_timer *e,
-                       enum timer_kind queue, int64_t delay_ms)
-{
-    txn_begin(r, 0, CALL_OPS_MAX);
-    entry_delete(r, e);
-    const bool is_stored = store_again(r, t, e, queue, delay_ms);
-
-    timer_commit(r, t, is_stored);
-    return is_stored;
-}
-
 /* A user's timer must not wait for a recall at the head of a shared queue. Nor may it go to the retry
  * queue, which can be so far behind that the timer would always meet a new lease. */
-static bool entry_postpone(struct resolver *r, struct timer *t,
+static void entry_postpone(struct resolver *r, struct timer *t,
                            const struct queued_timer *e)
 {
-    if (e->payer == NULL || !t->awaits_recall) return false;
     t->awaits_recall = false;
-    return entry_move(r, t, e, TIMER_QUEUE, RECALL_RETRY_MS);
+    txn_begin(r, 0, CALL_OPS_MAX);
+    entry_delete(r, e);
+    timer_commit(r, t, store_again(r, t, e, TIMER_QUEUE, RECALL_RETRY_MS));
 }
 
-/* The node is deleted first, so that a recipe at its limit can replace the timer. False: it stays. */
-static bool entry_run(struct resolver *r, struct timer *t, struct queued_timer *e)
+/* The node is deleted first, so that a recipe at its limit can replace the timer. */
+static void entry_run(struct resolver *r, struct timer *t, struct queued_timer *e)
 {
     timer_begin(r, t);
     entry_delete(r, e);
     const int code = entry_call(r, t, e);
 
-    if (code == ERR_PENDING) return entry_postpone(r, t, e);
+    if (code == ERR_PENDING && e->payer != NULL && t->awaits_recall)
+        entry_postpone(r, t, e);
+    if (code == ERR_PENDING) return;
     if (code != 0) entry_delete(r, e);
     e->later.code = code;
     e->later.failures++;
@@ -168,70 +157,31 @@ static bool entry_run(struct resolver *r, struct timer *t, struct queued_timer *
                                                     retry_delay_ms(e->later.failures));
 
     timer_commit(r, t, is_stored);
-    return is_stored;
 }
 
-static bool entry_run_or_move(struct resolver *r, struct timer *t, struct queued_timer *e)
-{
-    struct user_allowance *allowance = &e->payer->timer_allowance;
-    const uint64_t used = pacing_turn_used(r);
-    const bool is_gone = pacing_has_allowance(r, allowance)
-                             ? entry_run(r, t, e)
-                             : entry_move(r, t, e, TIMER_RETRY_QUEUE, 0);
-
-    r->fuel += ENTRY_FUEL;
-    pacing_spend_allowance(r, allowance, used);
-    return is_gone && r->background.code == 0;
-}
-
-/* The queue stays first until the tick ends, or cheap timers would alternate with another user's
- * expensive work. Each timer is still a step of its own, which can be paused. */
-static void entry_run_and_stay_first(struct resolver *r, struct timer *t,
-                                     struct queued_timer *e)
-{
-    const struct deadline place = t->due;
-
-    if (!entry_run(r, t, e)) return;
-    deadlines_remove(&r->triggers->timers.due, &t->due);
-    t->has_kept_place = true;
-    t->due.order = place.order;
-    deadlines_set(&r->triggers->timers.due, &t->due, place.ms);
-}
-
-/* True: the step continues with the next timer, because this queue serves all users. */
-static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer *e)
+static void entry_step(struct resolver *r, struct timer *t, struct queued_timer *e)
 {
     if (recipe_was_removed(r, t, &e->later)) {
         txn_begin(r, 0, CALL_OPS_MAX);
         entry_delete(r, e);
         timer_commit(r, t, true);
-        return false;
+        return;
     }
     timer_name_function(t, e->later.function);
     timer_set_failures(r, t, e->later.failures, e->later.code);
     e->payer = user_ledger_entry(&r->usage, e->later.payer);
-    if (e->payer != NULL) r->payer = e->payer;
     if (e->time_ms > r->time_ms) timer_wake_at(r, t, (uint64_t) e->time_ms);
-    else if (e->payer == NULL) entry_run_and_stay_first(r, t, e);
-    else if (pacing_awaits_records(r, e->payer))
-        (void) entry_move(r, t, e, TIMER_RETRY_QUEUE, RETRY_MS_MIN);
-    else if (t->kind == TIMER_RETRY_QUEUE) (void) entry_run(r, t, e);
-    else return entry_run_or_move(r, t, e);
-    return false;
+    else entry_run(r, t, e);
 }
 
 void timer_queue_step(struct resolver *r, struct timer *t)
 {
-    struct user_usage *const owner = r->payer;
     struct queued_timer e = { 0 };
-    bool goes_on = true, is_paused = false;
+    bool is_paused = false;
 
-    while (goes_on && entry_read_first(r, t, &e, &is_paused)) {
-        goes_on = entry_step(r, t, &e) && resolver_room(r);
-        r->payer = owner;
-    }
-    if (is_paused) timer_wake_at(r, t, (uint64_t) r->time_ms + 1);
-    else if (goes_on) timer_free(r, t);
+    if (entry_read_first(r, t, &e, &is_paused)) entry_step(r, t, &e);
+    else if (is_paused) timer_wake_at(r, t, (uint64_t) r->time_ms + 1);
+    else timer_free(r, t);
     buf_fini(&e.path);
     buf_fini(&e.data);
 }

@@ -10,24 +10,25 @@
 #include "core/machine/migration_state.h"
 #include "core/resolver/background.h"
 #include "core/resolver/triggers/triggers.h"
-#include "core/resolver/txn/pacing.h"
+#include "core/resolver/txn/shares.h"
 #include "core/tree/path.h"
 
 enum {
-    STEP_FUEL = 1000, /* for reading and writing a timer's records */
-    VISIT_FUEL = 100, /* for finding the owner of a timer that must wait */
     POSTPONE_MS = 50, /* while a migration is in progress */
-    PAUSE_MS = 10,    /* while the recipe's owner has used up its share of the time */
     STORE_RETRY_MS = 1000,
     SOON_MS = 100,                /* the longest time between an idle server's ticks */
     RECORDS_BYTES_MAX = 16 << 10, /* what a step writes after its function */
 };
+
+static void dispatch_first(struct resolver *r, struct work *w);
+static void step_or_skip(struct resolver *r, struct work *w);
 
 /* --- the schedule --- */
 
 void timers_init(struct timers *all)
 {
     *all = (struct timers){ 0 };
+    work_init(&all->dispatch, dispatch_first);
     list_init(&all->all);
     list_init(&all->failing);
     list_init(&all->unlogged);
@@ -37,6 +38,7 @@ void timers_clear(struct resolver *r)
 {
     LIST_EACH_SAFE(at, after, &r->triggers->timers.all)
     timer_free(r, CONTAINER_OF(at, struct timer, by_all));
+    work_remove(&r->triggers->timers.dispatch);
     table_fini(&r->triggers->timers.by_recipe);
     deadlines_fini(&r->triggers->timers.due);
     timers_init(&r->triggers->timers);
@@ -49,6 +51,7 @@ struct timer *timer_new(struct resolver *r, enum timer_kind kind, struct bytes r
 
     t->kind = kind;
     memcpy(t->recipe, recipe.ptr, recipe.len);
+    work_init(&t->work, step_or_skip);
     list_init(&t->by_failing);
     list_init(&t->by_unlogged);
     list_push(&r->triggers->timers.all, &t->by_all);
@@ -60,6 +63,7 @@ struct timer *timer_new(struct resolver *r, enum timer_kind kind, struct bytes r
 void timer_free(struct resolver *r, struct timer *t)
 {
     timer_set_failures(r, t, 0, 0);
+    work_remove(&t->work);
     list_remove(&t->by_all);
     table_remove(&r->triggers->timers.by_recipe, &t->link);
     deadlines_remove(&r->triggers->timers.due, &t->due);
@@ -92,7 +96,7 @@ void timer_wake_at(struct resolver *r, struct timer *t, uint64_t time_ms)
     const uint64_t now_ms = (uint64_t) r->time_ms;
 
     deadlines_remove(&r->triggers->timers.due, &t->due);
-    t->has_kept_place = false;
+    work_remove(&t->work);
     t->due.order = ++r->triggers->timers.order;
     deadlines_set(&r->triggers->timers.due, &t->due, time_ms > now_ms ? time_ms : now_ms);
 }
@@ -108,6 +112,7 @@ void timers_resume(struct resolver *r)
         if (t->awaits_recall) timer_wake_at(r, t, 0);
         t->awaits_recall = false;
     }
+    timers_poll(r);
 }
 
 bool timers_are_due_soon(const struct resolver *r)
@@ -122,21 +127,24 @@ static struct timer *first_due(const struct resolver *r)
     return due == NULL ? NULL : CONTAINER_OF(due, struct timer, due);
 }
 
-/* Returns the owner who has paid for a step, or NULL. A queue that has kept its place pauses longer,
- * or a chain of timers would always pass its owner's other timers. */
-static struct user_usage *step(struct resolver *r, struct timer *t)
+void timers_poll(struct resolver *r)
 {
-    const uint64_t took_us = kv_took_us(&r->pending.view);
-    const struct paced_work work =
-        pacing_of_timer(r, bytes_str(t->recipe), t->kind == TIMER_RETRY_QUEUE);
-    const bool yields = work.user != NULL && t->due.order <= work.user->yielding_timers;
+    if (first_due(r) != NULL) work_add(r, &r->triggers->timers.dispatch, NULL, WORK_SYSTEM);
+}
 
-    if (yields || pacing_pauses(r, &work)) {
-        r->fuel += VISIT_FUEL;
-        timer_wake_at(r, t,
-                      yields ? 0 : (uint64_t) r->time_ms + PAUSE_MS + t->has_kept_place);
-        return NULL;
-    }
+static void dispatch_first(struct resolver *r, struct work *w)
+{
+    struct timer *t = first_due(r);
+
+    if (t == NULL || resolver_is_suspended(r)) return;
+    deadlines_remove(&r->triggers->timers.due, &t->due);
+    work_add(r, &t->work, owner_usage(r, bytes_str(t->recipe)), WORK_TIMERS);
+    work_continue(r, w);
+}
+
+static void step(struct resolver *r, struct timer *t)
+{
+    if (r->txns_count == 0) batch_times_set(r);
     if (migration_is_on(&r->pending.view, bytes_str(t->recipe))) {
         timer_wake_at(r, t, (uint64_t) r->time_ms + POSTPONE_MS);
     } else if (t->kind == TIMER_SCHEDULED) {
@@ -144,46 +152,26 @@ static struct user_usage *step(struct resolver *r, struct timer *t)
     } else {
         timer_queue_step(r, t);
     }
-    r->fuel += STEP_FUEL + (kv_took_us(&r->pending.view) - took_us) * FUEL_OF_A_US;
-    pacing_charge(r, &work, 0);
-    return work.user;
 }
 
-/* When a step ends the turn, all timers of its owner go behind the other due timers once, the one
- * that has run last of all. An owner with many timers thus gets no more turns than an owner with one. */
-static void yield(struct resolver *r, struct user_usage *owner)
+static void step_or_skip(struct resolver *r, struct work *w)
 {
-    struct timer *first = first_due(r);
-
-    if (first != NULL && first->has_kept_place) timer_wake_at(r, first, 0);
-    if (owner != NULL) owner->yielding_timers = r->triggers->timers.order;
-}
-
-static void step_or_skip(struct resolver *r, struct timer *t)
-{
+    struct timer *t = CONTAINER_OF(w, struct timer, work);
     char name[2 * SCRIPT_NAME_BYTES_MAX + 2]; /* the step may free `t` */
 
     snprintf(name, sizeof name, "%s.%s", t->recipe,
              t->kind == TIMER_SCHEDULED ? t->function : "later");
     struct guarded_work work = background_work("timer", bytes_str(name));
 
-    if (background_enter(r, &work) != 0) {
+    timer_wake_at(r, t, 0);
+    if (resolver_is_suspended(r)) return;
+    if (background_enter(r, &work) == 0) {
+        step(r, t);
+        (void) background_leave(r, &work); /* after a failure, the next step is skipped */
+    } else {
         timer_wake_at(r, t, (uint64_t) r->time_ms + BACKGROUND_RETRY_MS);
-        return;
     }
-    struct user_usage *owner = step(r, t);
-
-    (void) background_leave(r, &work); /* after a failure, the next step is skipped */
-    if (!resolver_room(r)) yield(r, owner);
-}
-
-void timers_run_due(struct resolver *r)
-{
-    if (r->scripts == NULL) return;
-    if (r->txns_count == 0) batch_times_set(r);
-    for (struct timer *t = first_due(r); t != NULL && resolver_room(r); t = first_due(r))
-        step_or_skip(r, t);
-    r->has_timers_backlog = first_due(r) != NULL;
+    timers_poll(r);
 }
 
 /* --- one step --- */
@@ -229,7 +217,7 @@ int timer_call(struct resolver *r, struct timer *t, const struct script_event *e
                struct buf *cursor)
 {
     const int code = run(r, t, event, cursor);
-    const bool put_off = try_end_due(r);
+    const bool put_off = try_end(r);
 
     t->tries = put_off ? t->tries + 1 : 0;
     /* ERR_BUSY means that it needs a recipe that is being migrated. All users share the queue of a

@@ -15,6 +15,7 @@
 #include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/machine/script.h"
+#include "core/resolver/txn/work.h"
 
 struct resolver;
 
@@ -36,6 +37,7 @@ struct schedules {
 struct timer {
     struct table_link link; /* by recipe */
     struct deadline due;    /* UTC */
+    struct work work;       /* from then until its step */
     struct list by_all, by_failing, by_unlogged;
     enum timer_kind kind;
     char recipe[SCRIPT_NAME_BYTES_MAX + 1];
@@ -45,13 +47,13 @@ struct timer {
     int code;
     uint32_t tries; /* steps in a row that were put off */
     uint64_t log_from_ms;
-    bool has_kept_place; /* among the due timers, although it has run */
-    bool awaits_recall;  /* of mirror leases: mirror_recalls.h */
+    bool awaits_recall; /* of mirror leases: mirror_recalls.h */
 };
 
 struct timers {
     struct table by_recipe;
     struct deadlines due;
+    struct work dispatch; /* moves due timers to the queues of their owners */
     struct list all, failing, unlogged;
     uint64_t failing_count;
     uint64_t order;    /* of the timer that was scheduled last */
@@ -62,7 +64,7 @@ struct timers {
 
 void timers_init(struct timers *all);
 void timers_clear(struct resolver *r);
-void timers_run_due(struct resolver *r);
+void timers_poll(struct resolver *r);
 void timers_resume(struct resolver *r); /* those that wait for a recall */
 bool timers_are_due_soon(const struct resolver *r);
 

@@ -3,14 +3,14 @@
  *
  * These deletions cannot be rejected, so only reacting triggers run for them. Each trigger
  * runs in its own nested transaction. If the trigger fails, or a validating trigger rejects
- * its writes, only that transaction is discarded. A trigger's writes may fire further
+ * its writes, only that transaction is discarded. One that failed for lack of room is
+ * retried later (deferred.h). A trigger's writes may fire further
  * triggers. If such a chain never ends, all of its writes are discarded. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/recipe_caller.h"
 #include "core/resolver/triggers/deferred.h"
 #include "core/resolver/triggers/triggers.h"
-#include "core/resolver/txn/pacing.h"
 #include "core/tree/tx_meter.h"
 
 enum {
@@ -71,6 +71,7 @@ struct chain {
     /* One of these triggers belongs to a recipe that is being migrated. All their writes
      * are discarded, and the first trigger runs again after the migration. */
     bool held;
+    bool lacks_room; /* the latest trigger has failed at a quota or on a full disk */
 };
 
 static void undone(struct resolver *r, const struct binding *b, const char *why)
@@ -86,7 +87,7 @@ static void undone(struct resolver *r, const struct binding *b, const char *why)
 static uint64_t fuel_of_discarded(const struct resolver *r, const struct tx *t,
                                   uint64_t work)
 {
-    return (r->work - work) * ENDING_FUEL + t->ops.len / BYTES_OF_A_FUEL;
+    return (r->work - work) * WORK_FUEL + t->ops.len / BYTES_OF_A_FUEL;
 }
 
 /* What the ops of `t` cost beyond `paid`, before it joins `around`. Subtrees count as `work` instead. */
@@ -111,6 +112,7 @@ static bool run_well(struct chain *c, struct tx *inside, const struct binding *b
     if (code != 0) {
         c->endless = code == ERR_OVER_BUDGET && s->depth >= CHAIN_DEPTH_ODD;
         c->held = code == ERR_BUSY && e->r->out.held;
+        c->lacks_room = cleanup_lacks_room(code);
         return false;
     }
     s->emptied = s->at + inside->ops.len; /* validating triggers write nothing */
@@ -118,14 +120,6 @@ static bool run_well(struct chain *c, struct tx *inside, const struct binding *b
     good = events_hear(e, inside) == 0;
     const uint64_t unpaid = unpaid_fuel(inside, &c->tx, paid);
 
-    if (good && !pacing_admits_records(e->r, b->recipe, inside)) {
-        good = e->r->out.held = false;
-        buf_clear(&e->r->out.message);
-        buf_put_text(
-            &e->r->out.message,
-            "the recipe's owner has deleted too many held locks, or emptied too many "
-            "containers, in a short time: spread that work with tx:later");
-    }
     good = good && tx_join(&c->tx, inside) == 0;
     if (good) c->unpaid_fuel += unpaid;
     e->hears = HEARS_FOLLOWERS;
@@ -141,6 +135,7 @@ static void run_apart(struct chain *c, const struct binding *b,
     struct tx inside;
 
     c->triggers++;
+    c->lacks_room = false;
     if (tx_ops_left(&c->tx) == 0) {
         undone(c->events.r, b,
                "the trigger was skipped, because earlier triggers already filled the "
@@ -164,6 +159,8 @@ static void run_apart(struct chain *c, const struct binding *b,
         c->events.fuel -= fuel < c->events.fuel ? fuel : c->events.fuel;
     }
     tx_fini(&inside);
+    if (c->lacks_room && c->tx.ops.len < FOLLOW_BYTES_AIM)
+        cleanup_retry_trigger(c->events.r, &c->tx, b, event);
     if (depth >= CHAIN_DEPTH_MAX) c->endless = true;
 }
 
@@ -256,7 +253,7 @@ static bool follow(struct following *f, const struct binding *b,
 
         migration_defer_trigger(f->r, &c.tx, b, event);
         /* Each entry rewrites the queue's parent, which can be large. */
-        f->fuel += (f->r->work - work_of_chain) * ENDING_FUEL;
+        f->fuel += (f->r->work - work_of_chain) * WORK_FUEL;
     }
     const uint64_t added_fuel =
         CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1) + c.unpaid_fuel;
@@ -348,22 +345,14 @@ static bool follow_ends(struct following *f, size_t from, struct bytes ended,
     return true;
 }
 
-size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user,
-                     bool may_shrink)
-{
-    return events_follow_after(r, cause, user, may_shrink, 0);
-}
-
-size_t events_follow_after(struct resolver *r, enum script_cause cause, struct bytes user,
-                           bool may_shrink, uint64_t spent_fuel)
+static size_t follow_all(struct resolver *r, enum script_cause cause, struct bytes user,
+                         bool may_shrink, size_t from)
 {
     struct following f = { .r = r,
                            .began_cpu_ms = quarantine_cpu_ms(r->quarantine),
-                           .fuel = spent_fuel,
                            .user = user,
                            .may_shrink = may_shrink };
     struct buf ended = { 0 };
-    size_t from = 0;
     bool all = true;
 
     before_begin(&f.before, &r->tx);
@@ -380,4 +369,16 @@ size_t events_follow_after(struct resolver *r, enum script_cause cause, struct b
     tx_finish(&r->tx);
     r->match_steps = 0; /* an expiry must not fail on the limit for pattern matching */
     return all ? SIZE_MAX : f.heard;
+}
+
+size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user,
+                     bool may_shrink)
+{
+    return follow_all(r, cause, user, may_shrink, 0);
+}
+
+void events_follow_from(struct resolver *r, enum script_cause cause, struct bytes user,
+                        size_t from)
+{
+    (void) follow_all(r, cause, user, false, from);
 }

@@ -45,6 +45,8 @@ struct triggers {
     struct binding *newest[EVENT_BUCKETS + 1];
     size_t bindings_count;
     struct timers timers;
+    uint64_t
+        retry_ms; /* when to retry the failed cleanups (deferred.h); 0: there are none */
     struct buf event; /* a copy of what the current event borrows */
 };
 
@@ -59,17 +61,6 @@ void before_end(struct before *b);
 /* The data before the op at `at`, null for none; `at` never goes back. Borrowed until the
  * transaction changes. */
 struct bytes before_write(struct before *b, size_t at, struct bytes path);
-
-/* A running total, whose growth during a run is added to r->fuel. The run's own fuel includes
- * only a seventh of its slow instructions, which would pause their user far too briefly. */
-static inline uint64_t slow_script_fuel(const struct resolver *r)
-{
-    const struct work_clock *clock = r->quarantine == NULL ? NULL : r->quarantine->clock;
-
-    return clock == NULL || clock->slow_script_us == NULL
-               ? 0
-               : clock->slow_script_us() * FUEL_OF_A_US;
-}
 
 /* events.c */
 enum event_hearing { HEARS_ALL = 0, HEARS_JUDGES, HEARS_FOLLOWERS };
@@ -111,9 +102,9 @@ int events_run(struct resolver *r, const struct asker *a);
  * stay unheard, which is logged. */
 size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user,
                      bool may_shrink);
-/* The same after other work in this turn, whose fuel counts against the triggers' budgets. */
-size_t events_follow_after(struct resolver *r, enum script_cause cause, struct bytes user,
-                           bool may_shrink, uint64_t spent_fuel);
+/* The same for the ops from the offset `from` on, without shrinking. */
+void events_follow_from(struct resolver *r, enum script_cause cause, struct bytes user,
+                        size_t from);
 
 /* matching.c */
 /* The one after `b` whose pattern fits the path, NULL at the end; `b` NULL: the first. Also NULL
@@ -131,6 +122,12 @@ void triggers_free(struct triggers *t); /* after bindings_clear() */
  * bindings_load_some() has returned true. */
 void bindings_load_begin(struct resolver *r);
 bool bindings_load_some(struct resolver *r);
+
+static inline bool bindings_are_loaded(const struct resolver *r)
+{
+    return r->triggers->loader.phase == LOADING_DONE;
+}
+
 void bindings_clear(struct resolver *r);
 /* Updates the triggers and timers after these ops were committed. */
 void bindings_follow(struct resolver *r, struct bytes ops);

@@ -5,7 +5,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/txn/state.h"
 
-enum { LOG_EVERY_MS = 60000, FORGET_MS = 3 * BACKGROUND_RETRY_MS, SKIP_FUEL = 200 };
+enum { LOG_EVERY_MS = 60000, FORGET_MS = 3 * BACKGROUND_RETRY_MS };
 
 struct guarded_work background_work(const char *stage, struct bytes name)
 {
@@ -47,10 +47,8 @@ int background_enter(struct resolver *r, struct guarded_work *w)
     const struct skipped_item *item = find(&r->background, w);
 
     r->background.code = 0;
-    if (item != NULL && r->now_ms < item->failed_ms + BACKGROUND_RETRY_MS) {
-        r->fuel += SKIP_FUEL;
+    if (item != NULL && r->now_ms < item->failed_ms + BACKGROUND_RETRY_MS)
         return item->code;
-    }
     if (quarantine_enter(r->quarantine, w)) return 0;
     note_failure(r, w, ERR_QUARANTINED);
     return ERR_QUARANTINED;
@@ -62,9 +60,6 @@ int background_leave(struct resolver *r, const struct guarded_work *w)
     struct skipped_item *item = find(b, w);
 
     quarantine_leave(r->quarantine, w);
-    /* This ends the turn even if fuel has missed a cost. */
-    if (r->quarantine != NULL)
-        r->cpu_ms += quarantine_cpu_ms(r->quarantine) - w->began_cpu_ms;
     if (b->code != 0) note_failure(r, w, b->code);
     else if (item != NULL) *item = b->skipped[--b->count];
     return b->code;

@@ -1,8 +1,6 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/resolver/rejected_request.h"
-#include "core/resolver/txn/full_growth.h"
-#include "core/resolver/txn/pacing.h"
 #include "core/resolver/txn/state.h"
 #include "core/session/session.h"
 #include "core/tree/tx_meter.h"
@@ -20,27 +18,6 @@ void batch_times_set(struct resolver *r)
 {
     if (r->wall_ms > r->time_ms) r->time_ms = r->wall_ms;
     r->clock_ms = clock_now_ms(r);
-}
-
-bool resolver_room(const struct resolver *r)
-{
-    return r->txns.len < BATCH_BYTES_AIM && !resolver_is_tired(r);
-}
-
-bool resolver_is_tired(const struct resolver *r)
-{
-    return resolver_fuel(r) >= TURN_FUEL_MAX || r->cpu_ms >= TURN_CPU_MS_MAX ||
-           tick_has_waited_long(r);
-}
-
-bool tick_has_waited_long(const struct resolver *r)
-{
-    return r->is_ticking && kv_waited_us(&r->pending.view) - r->tick_began_us >= TICK_WAIT_US_MAX;
-}
-
-uint64_t resolver_fuel(const struct resolver *r)
-{
-    return r->fuel + r->work * ENDING_FUEL;
 }
 
 struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage)
@@ -69,8 +46,8 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.tally = r->tally;
     r->tx.limits = r->limits;
     r->tx.full = r->full;
-    r->tx.flush_is_behind = r->full && pacing_flush_is_behind(r);
-    if (r->full) full_growth_begin_tx(r);
+    r->tx.flush_is_behind = r->full && write_gate_flush_is_behind(r);
+    r->tx.reserve_bytes = r->reserve_bytes;
     r->tx.nodes_before = r->tally.nodes;
     r->tx.bytes_before = r->tally.bytes;
     r->tx.work = &r->work;
@@ -104,7 +81,6 @@ bool try_end(struct resolver *r)
 {
     const bool put_off = r->prefetches.wanted || r->io_budget.gave_way;
 
-    r->fuel += io_budget_cost_us(&r->io_budget) * FUEL_OF_A_US;
     r->gave_way = r->gave_way || r->io_budget.gave_way;
     r->trying = r->io_budget.gave_way = false;
     r->tx.prefetches = NULL; /* what the caller adds is not put off */
@@ -115,32 +91,6 @@ bool try_end(struct resolver *r)
 
     r->awaits_recall = false;
     return put_off || awaits_recall;
-}
-
-static bool is_held(const struct resolver *r, const struct due_tries *t)
-{
-    return t->count > 0 && r->now_ms < t->at_ms + DUE_TRIES_SHARED_MS;
-}
-
-void try_begin_due(struct resolver *r, enum due_kind kind, struct bytes name)
-{
-    r->due_item = hash_keyed(name, r->seed + kind);
-    const struct due_tries *t = &r->due_tries[r->due_item % DUE_TRIES_PLACES];
-
-    try_begin(r, t->item == r->due_item || is_held(r, t) ? t->count : 0);
-}
-
-bool try_end_due(struct resolver *r)
-{
-    struct due_tries *t = &r->due_tries[r->due_item % DUE_TRIES_PLACES];
-    const bool put_off = try_end(r);
-
-    if (t->item != r->due_item && is_held(r, t)) t->count += put_off && r->due_item != 0;
-    else if (put_off && r->due_item != 0) *t = (struct due_tries){ r->due_item, r->now_ms, r->io_budget.tries + 1 };
-    else if (t->item == r->due_item) t->count = 0;
-    r->due_item = 0;
-    r->due_put_off = r->due_put_off || put_off;
-    return put_off;
 }
 
 bool txn_fits(const struct resolver *r, size_t result_len)
@@ -156,11 +106,6 @@ bool txn_fits(const struct resolver *r, size_t result_len)
 bool batch_has_room(const struct resolver *r)
 {
     return r->txns.len < BATCH_START_MAX;
-}
-
-void txn_spend_ending(struct resolver *r)
-{
-    r->fuel += (uint64_t) (r->tx.ops_count + r->tx.cleanup_ops) * ENDING_FUEL;
 }
 
 static void put_into_batch(struct resolver *r, const struct txn *t)
@@ -190,23 +135,19 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
-    const uint64_t cells = r->tx.over.count;
-    const struct full_growth growth = r->full ? full_growth_begin(r, a) : (struct full_growth){ 0 };
+    const uint64_t cells = r->tx.over.count, bytes = r->tx.over.bytes + result.len;
 
-    if (r->full) full_growth_commit_tx(r);
-    if (r->tx.record_bytes > 0) pacing_count_records(r, r->payer, r->tx.record_bytes);
+    if (r->tx.reserve_bytes > r->reserve_bytes) r->reserve_bytes = r->tx.reserve_bytes;
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
     const struct session_drops drops = machine_record(&r->pending, &t, r->zxid, true);
     const uint64_t cells_cost = cost_of_cells(cells + drops.reads);
 
-    r->changed_cells += cells + drops.count;
-    if (growth.user != NULL) full_growth_end(r, a, growth, result.len);
     if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
-    /* A tick's steps are small, and far apart unless there is a backlog. */
-    backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
-                r->tx.cost + (r->is_ticking && !r->has_plain_backlog && !r->has_timers_backlog ? 0 : cells_cost));
+    backlog_add(&r->unapplied, r->zxid, r->tx.cost + cells_cost);
+    work_estimate(r, 1 + cells + drops.count, t.ops.len + result.len + r->tx.cost / COST_OF_LOADED_BYTE);
+    write_gate_charge(r, cells + drops.count, bytes);
     r->batch_cost += r->tx.cost + cells_cost;
     if (r->batch_cost >= TX_STEP_COST_MAX) r->slow_zxid = r->zxid;
     r->hooks->committed(r, &t);
@@ -241,14 +182,41 @@ bool txn_answer(struct resolver *r, const struct asker *a, struct result *result
     return code == 0;
 }
 
+bool txn_withhold(struct resolver *r, const struct result *error, struct bytes detail,
+                  bool is_skipped)
+{
+    struct withheld_error *w = &r->withheld;
+
+    if (!r->withholds_error) return false;
+    w->is_skipped = is_skipped;
+    w->code = error->code;
+    w->index = error->index;
+    buf_clear(&w->detail);
+    buf_put_bytes_raw(&w->detail, detail);
+    buf_clear(&w->value);
+    buf_put_bytes_raw(&w->value, error->value);
+    return true;
+}
+
 static void refuse(struct resolver *r, const struct asker *a, struct result *result,
                    struct bytes detail)
 {
+    if (txn_withhold(r, result, detail, false)) return;
     buf_clear(&r->message);
     result_put_message(&r->message, result->code, detail);
     result->message = buf_bytes(&r->message);
     txn_begin(r, a->session, 0);
     txn_answer(r, a, result);
+}
+
+void txn_refuse_withheld(struct resolver *r, const struct asker *a)
+{
+    const struct withheld_error *w = &r->withheld;
+    struct result result = { .code = w->code, .index = w->index };
+
+    if (w->value.len > 0) result.value = buf_bytes(&w->value);
+    if (w->is_skipped) txn_skip_rejected(r, a, w->code, buf_bytes(&w->detail));
+    else refuse(r, a, &result, buf_bytes(&w->detail));
 }
 
 /* What ends by itself is the result of no request: who asks again, under the same seq, is to have

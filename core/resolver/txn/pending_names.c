@@ -18,6 +18,5 @@ enum kv_step pending_next_name(struct resolver *r, struct bytes directory, struc
         return KV_FOUND;
     }
     buf_fini(&next);
-    if (is_paused) r->fuel += TURN_FUEL_MAX;
     return is_paused ? KV_PAUSED : KV_NONE;
 }

@@ -7,7 +7,7 @@
 struct resolver;
 
 /* Replaces `name` with the next child in the pending state. A pause among deleted children leaves
- * it unchanged, and uses a turn's fuel. */
+ * it unchanged, and the caller should continue in a later step. */
 enum kv_step pending_next_name(struct resolver *r, struct bytes directory,
                                struct buf *name);
 

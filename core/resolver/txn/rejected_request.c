@@ -47,6 +47,7 @@ void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
     char why[SHARE_WHY_MAX];
     struct session s;
 
+    if (txn_withhold(r, &(struct result){ .code = code }, detail, true)) return;
     if (a->seq != 0 && session_read(&r->pending.view, a->session, &s) && s.last < a->seq) {
         txn_begin(r, a->session, 0);
         const int rejected = result_admit(r, a, 0, why);

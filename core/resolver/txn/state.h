@@ -10,7 +10,9 @@
 #include "core/base/table.h"
 #include "core/machine/request.h"
 #include "core/resolver/background.h"
+#include "core/resolver/expiring.h"
 #include "core/resolver/resolver.h"
+#include "core/resolver/txn/work.h"
 #include "core/machine/result.h"
 #include "core/session/session.h"
 
@@ -27,17 +29,11 @@ static_assert(BATCH_START_MAX + TXN_BYTES_MAX + 2 * BATCH_RESERVE <= BATCH_BYTES
               "a batch that has room takes any transaction");
 
 enum {
-    /* Each op by which a session or a node ends, and each node of a subtree that is read or
-     * changed as a whole, as a part of a turn's SCRIPT_FUEL_MAX. */
-    ENDING_FUEL = 2000,
-    CALL_VISIT_FUEL = 2, /* for each waiting call that a search passes */
+    WORK_FUEL =
+        2000, /* of one unit of `tx.work`, where it counts against a budget of fuel */
     /* Comparisons of paths with the patterns of triggers, for one transaction: near 40 ms. */
     MATCH_STEPS_MAX = 12000000,
     MATCH_STEPS_OF_A_FUEL = 4,
-    /* More count as a run of a script, so that the expiry of such nodes is paced like a trigger. */
-    MATCH_STEPS_SLOW = MATCH_STEPS_MAX / 16,
-    BYPASS_LEVELS = 3,
-    BYPASS_PLACES = 256,
 };
 
 /* Whom a transaction answers, and where its result is kept. */
@@ -53,7 +49,7 @@ struct asker {
 struct resolver_hooks {
     /* After a transaction has reached the pending state. */
     void (*committed)(struct resolver *r, const struct txn *t);
-    /* After a recall of mirror leases: all work that waited for one may try again. */
+    /* After a recall of mirror leases, for what waited for one and is no `struct work`. */
     void (*recalled)(struct resolver *r);
     /* Resolves a held request whose turn has come. Returns 0, or why it was not taken. */
     int (*resolve)(struct resolver *r, const struct asker *a, const struct request *q,
@@ -63,49 +59,12 @@ struct resolver_hooks {
     uint32_t (*waiting_calls)(const struct resolver *r, uint64_t session);
 };
 
-/* The queues of work that no user pays for. */
-enum unpaced_kind {
-    UNPACED_REQUESTS,
-    UNPACED_WOKEN,
-    UNPACED_TIMERS,
-    UNPACED_RETRIES, /* of timers */
-    UNPACED_SESSION_ENDS,
-    UNPACED_EXPIRIES,
-    UNPACED_OVERTAKING, /* expiries without triggers, while the others are paused */
-    UNPACED_BYPASSING,  /* expiries with triggers, ahead of their turn */
-    UNPACED_MIGRATIONS,
-    UNPACED_KINDS,
-};
-
-/* The searches for nodes that may expire ahead of their turn: expiring_ahead.c. */
-enum search_kind {
-    SEARCH_PLAIN,          /* any that fire no triggers */
-    SEARCH_QUIET,          /* those of them in quiet directories */
-    SEARCH_QUIET_TRIGGERS, /* the other nodes in quiet directories */
-    SEARCH_KINDS,
-};
-
-struct expiry_search {
-    struct buf at; /* the last 't' key that it has looked at */
-    struct buf
-        recalled; /* keys before `at` that wait for a recall, each as buf_put_bytes() */
-    struct buf resumed;      /* the same, after the recall */
-    bool is_retrying;        /* `resumed` and new keys take turns */
-    uint64_t rests_ms;       /* until then, after slow work */
-    uint64_t window_ends_ms; /* when `directories` start again */
-    struct bypass_directory {
-        uint64_t hash, fuel; /* of its path; spent below it */
-    } directories[BYPASS_LEVELS][BYPASS_PLACES];
-};
-
-enum due_kind { DUE_EXPIRY, DUE_OVERTAKING, DUE_SESSION_END, DUE_MIGRATION };
-enum { DUE_TRIES_PLACES = 64, DUE_TRIES_SHARED_MS = 5000 };
-
-/* How often an item of a tick's work was put off in a row. Its budget grows with that count, so other
- * items must not reset it. Items that have one place at the same time share the first one's count. */
-struct due_tries {
-    uint64_t item, at_ms; /* of the last try that was put off */
-    uint32_t count;
+/* An error that is not committed yet, because the cleanup of its call must come first. */
+struct withheld_error {
+    bool is_skipped; /* by txn_skip_rejected(): the client may send the same seq again */
+    int code;
+    int64_t index;
+    struct buf detail, value;
 };
 
 /* Where the search for users who inherit from a deleted one has paused (auth_rules.c). */
@@ -137,11 +96,9 @@ struct resolver {
     uint64_t zxid_inherited;   /* the newest of earlier reigns */
     struct tree_tally tally;   /* of the tree as pending shows it */
     struct tx_limits limits;
-    bool full;                       /* nothing may make the tree larger */
-    struct user_usage *payer;        /* of the work at hand (pacing.h), or NULL */
-    struct full_account unpaid_full; /* of work without a payer */
-    uint64_t full_tree_bytes;        /* the tree's net growth on a full disk */
-    uint64_t clock_ms; /* as time_ms below; it is clock_base_ms at clock_from_ms */
+    bool full;              /* nothing may make the tree larger */
+    uint64_t reserve_bytes; /* what has been added to the full disk: see struct tx */
+    uint64_t clock_ms;      /* as time_ms below; it is clock_base_ms at clock_from_ms */
     uint64_t clock_base_ms, clock_from_ms;
     uint64_t clock_told_ms; /* of the newest batch taken */
     struct background background;
@@ -155,29 +112,25 @@ struct resolver {
     struct format_version level; /* as pending shows it */
     struct resolver_peers peers;
 
-    struct permissions permissions;    /* of pending */
-    struct user_shares *shares;        /* may be NULL */
-    struct user_ledger usage;          /* of this reign */
-    struct user_ledger foreign_usage;  /* call_account() */
-    struct user_pace forced_ends_pace; /* of the sessions that administrators end */
-    bool was_paced;                    /* some work of the current kind had to pause */
-    struct user_pace retries_pace;     /* of the failed and slow timers without an owner */
-    struct user_pace expiries_pace; /* of the ticks in which triggers made expiries slow */
+    struct permissions permissions;   /* of pending */
+    struct user_shares *shares;       /* may be NULL */
+    struct user_ledger usage;         /* of this reign */
+    struct user_ledger foreign_usage; /* call_account() */
+    struct scheduler *scheduler;
+    bool owns_scheduler;
+    struct user_usage *step_user;
+    struct work_lists work_lists;
+    bool holds_background, is_interrupted; /* of resolver_run() */
     size_t unflushed_bytes_max;
-    uint64_t unflushed_round;
-    uint64_t changed_cells; /* so far, including the dropped results that `pending` omits */
-    struct unflushed unflushed_of[UNPACED_KINDS];
-    struct large_changes large_expiries, large_timers; /* of no user */
-    struct tx tx;                                      /* the transaction at hand */
-    struct zookeeper_write *zookeeper;                 /* of that transaction */
+    bool withholds_error; /* a refusal goes to `withheld` instead of the batch */
+    struct withheld_error withheld;
+    struct tx tx;                      /* the transaction at hand */
+    struct zookeeper_write *zookeeper; /* of that transaction */
     size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
     struct subtree_prefetches prefetches; /* of pending */
     bool trying;                          /* between try_begin() and try_end() */
     struct io_budget io_budget;           /* of that try */
-    bool gave_way; /* some try did since resolver_prefetch_subtree() */
-    struct due_tries due_tries[DUE_TRIES_PLACES];
-    uint64_t due_item;               /* of try_begin_due(), or 0 */
-    bool due_put_off;                /* some work was put off in this tick */
+    bool gave_way;                   /* some try did since resolver_prefetch_subtree() */
     struct script_result out, spare; /* while event functions run: the call's own result */
     struct buf result, parts, created, message;
     int passed;                   /* what txn_skip_rejected() told last */
@@ -185,8 +138,7 @@ struct resolver {
     struct script_steps *steps;   /* of all runs, while one is explained; else NULL */
     size_t own_ops;       /* bytes of tx.ops that the call's own run wrote; events follow */
     uint32_t name_pauses; /* consecutive ones of pending_next_name() */
-    uint64_t foreign_runs;    /* of triggers whose owner did not cause them */
-    uint64_t match_steps;     /* that binding_next() took for the transaction at hand */
+    uint64_t match_steps; /* that binding_next() took for the transaction at hand */
     int64_t triggers_added;   /* by the transaction at hand; negative if it removes more */
     bool has_counted_recipes; /* it has: see deployments.counted */
     uint32_t quick_checks;    /* of sources: see deployment/slow_checks.c */
@@ -194,34 +146,18 @@ struct resolver {
     struct bytes migrating; /* the lead of the migration whose transaction is at hand */
     bool cancelling;        /* the triggers of a `cancel` function are running */
 
-    bool awaits_recall;        /* the current request or call is put off for a recall */
-    struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
-    uint64_t expiry_retry_ms;  /* when to go back to those that failed; 0: none did */
-    struct expiry_search searches[SEARCH_KINDS];
-    /* After slow triggers of the queue or of a search, neither fires more until then. */
-    uint64_t slow_expiries_rest_ms;
-    bool had_long_turn;    /* since the last tick without a gap: pacing_leaves_gap() */
-    uint64_t gap_until_ms; /* 0: there is none */
-    struct {
-        uint64_t owner;
-        uint32_t cpu_ms;
-    } slow_triggers;           /* of this turn: pacing_note_trigger() */
-    bool expiry_awaits_recall; /* the last one that was tried */
+    bool awaits_recall; /* the current request or call is put off for a recall */
+    struct expiring expiring;
     uint32_t container_delay_ms;
-    struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
 
-    uint64_t runs;          /* of scripts */
-    unsigned first_kind;    /* of the next tick's work */
     uint64_t turn;          /* counts the calls of resolver_turn() */
-    uint64_t fuel;          /* what scripts and endings cost in this turn */
     uint64_t calls_visited; /* in this turn, to find the versions that they use */
-    uint32_t cpu_ms;        /* of the requests in this turn, as sampled by a coarse clock */
-    uint64_t work;          /* nodes of whole subtrees that were read or changed in it */
-    bool is_ticking;        /* inside resolver_tick() */
-    uint64_t tick_began_us; /* measured by kv_waited_us() */
-    bool has_plain_backlog, has_timers_backlog; /* see resolver_stats */
-    /* The cost of the transactions that are not applied yet, by zxid: of requests, and of ticks. */
-    struct backlog unapplied, unapplied_own;
+    /* Running totals. A limit on one transaction counts their growth. */
+    uint64_t runs, fuel;   /* of scripts */
+    uint64_t work;         /* `tx.work`: nodes of whole subtrees, and compiled sources */
+    uint64_t estimated_us; /* of steps and changes: resolver_estimated_us() */
+    struct backlog
+        unapplied; /* the cost of the transactions that are not applied yet, by zxid */
     uint64_t batch_cost; /* of applying the open batch */
     uint64_t slow_zxid;  /* see resolver_apply_is_slow() */
 };
@@ -233,6 +169,25 @@ static inline bool is_put_off(const struct resolver *r)
     return tx_is_put_off(&r->tx) || r->awaits_recall;
 }
 
+static inline uint64_t resolver_fuel(const struct resolver *r)
+{
+    return r->fuel + r->work * WORK_FUEL;
+}
+
+/* Before a request or an item of work. `user` may be NULL. */
+static inline void resolver_begin_step(struct resolver *r, struct user_usage *user)
+{
+    r->step_user = user;
+    work_estimate(r, 1, 0);
+    r->prefetches.user = (uintptr_t) user;
+}
+
+/* write_gate.c */
+void write_gate_update(struct resolver *r);
+/* For the transaction at hand, once it has reached the pending state. */
+void write_gate_charge(struct resolver *r, uint64_t cells, uint64_t bytes);
+bool write_gate_flush_is_behind(const struct resolver *r);
+
 /* open_batch.c */
 void batch_times_set(struct resolver *r);
 void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max);
@@ -240,18 +195,11 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max);
  * true when it was put off. */
 void try_begin(struct resolver *r, uint32_t tries);
 bool try_end(struct resolver *r);
-/* The same for the work of a tick. The resolver counts the tries of the item with this name and kind. */
-void try_begin_due(struct resolver *r, enum due_kind kind, struct bytes name);
-bool try_end_due(struct resolver *r); /* may also follow try_begin() */
 /* As txn_begin(), for a caller that looks at is_put_off() before it commits. */
 void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max);
 bool txn_fits(const struct resolver *r, size_t result_len);
 struct bytes txn_why_too_large(const struct resolver *r);
-bool batch_has_room(const struct resolver *r);       /* for any transaction */
-bool tick_has_waited_long(const struct resolver *r); /* for the disk; it has no room then */
-/* The transaction at hand ends something, and whole crowds end at once: its ops count as work
- * of the turn, so that others get theirs done between them. */
-void txn_spend_ending(struct resolver *r);
+bool batch_has_room(const struct resolver *r); /* for any transaction */
 /* Ends the transaction at hand: into the batch, into the pending state. ERR_TOO_LARGE: it does not
  * fit, and nothing has changed. A caller that has asked txn_fits(), or has no ops, need not look. */
 int txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
@@ -267,6 +215,10 @@ void txn_refuse_script(struct resolver *r, const struct asker *a);
 /* The same, stored nowhere: for what is no answer to (session, seq) itself. */
 void txn_refuse_unstored(struct resolver *r, const struct asker *a, int code,
                          struct bytes detail);
+/* True: `withholds_error` is set, and the error is now in r->withheld. */
+bool txn_withhold(struct resolver *r, const struct result *error, struct bytes detail,
+                  bool is_skipped);
+void txn_refuse_withheld(struct resolver *r, const struct asker *a);
 struct asker asker_unstored(const struct asker *a);
 /* Commits an answer to who asks again: the result that is stored. */
 void txn_repeat(struct resolver *r, const struct asker *a);
@@ -279,6 +231,8 @@ struct guarded_work request_work(const struct asker *a, const struct request *q,
  * ERR_DISK_FULL with the cause in `why`. */
 int result_admit(struct resolver *r, const struct asker *a, size_t len,
                  char why[SHARE_WHY_MAX]);
+/* Whether only other sessions' results, which their clients can acknowledge, leave no room for it. */
+bool result_awaits_room(struct resolver *r, const struct asker *a, size_t len);
 /* Call before a numbered request is resolved. Lowers a->ack to what one transaction can drop: the
  * client's next request repeats the rest. True: the results are still being read from disk, so this
  * attempt must end without a change. */

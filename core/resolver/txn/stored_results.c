@@ -1,17 +1,13 @@
 /* stored_results.c -- the leader's decisions about stored results: whether a session may
  * store one more, and selective acknowledgements. */
+#include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/resolver/txn/full_growth.h"
 #include "core/resolver/txn/shares.h"
 #include "core/resolver/txn/state.h"
 #include "core/session/session.h"
 
 /* The result of a delete, a release or a cancellation fits in this many bytes. */
 enum { SMALL_RESULT_BYTES = 256 };
-
-/* For each stored result that a request looks at, and for each exception of an acknowledgement,
- * which every replica rewrites. */
-enum { RESULT_FUEL = 20, EXCEPTION_FUEL = 5 };
 
 /* What the user's sessions hold beyond their free bytes. A session without a user counts
  * alone. */
@@ -52,17 +48,10 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
     const uint64_t cost = session_result_cost(len);
     struct session s;
 
-    if (r->full && !full_growth_allows(r, a, len)) {
-        strcpy(why, "this user has used its share of the disk's reserve: delete nodes, or "
-                    "close sessions");
-        return ERR_DISK_FULL;
-    }
     if (a->seq == 0 || (!r->full && r->permissions.mode != ACCESS_CLOSED)) return 0;
     if (!session_read(&r->pending.view, a->session, &s) || !s.counted) return 0;
     if (session_excess(s.result_bytes + cost) == 0) return 0;
     if (frees_something(r, &s, a->seq, len)) return 0;
-    if (a->ack > s.ack && a->ack < s.last)
-        r->fuel += session_results_in(&r->pending.view, &s, a->ack) * RESULT_FUEL;
     const uint64_t kept = session_bytes_after(&r->pending.view, &s, a->seq, a->ack);
 
     /* The client may have acknowledged the rest too: see results_give_way(). */
@@ -77,6 +66,21 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
     const uint64_t margin = len == 0 ? (others + after) / 16 : 0;
 
     return after == 0 ? 0 : admit_excess(r, a, others + after - margin, why);
+}
+
+bool result_awaits_room(struct resolver *r, const struct asker *a, size_t len)
+{
+    char why[SHARE_WHY_MAX];
+    struct session s;
+
+    if (r->shares == NULL || len <= SMALL_RESULT_BYTES) return false;
+    const struct share_hits hits = r->shares->hits[SHARE_RESULT_BYTES];
+
+    if (result_admit(r, a, len, why) != ERR_BUSY) return false;
+    r->shares->hits[SHARE_RESULT_BYTES] = hits; /* nothing is rejected yet */
+    CHECK(session_read(&r->pending.view, a->session, &s));
+    return session_excess(s.result_bytes + session_result_cost(len)) <=
+           r->shares->max[SHARE_RESULT_BYTES];
 }
 
 static enum session_read_end results_read(struct resolver *r, const struct session *s,
@@ -108,7 +112,6 @@ bool results_give_way(struct resolver *r, const struct session *s, struct asker 
 
     if (end == SESSION_READ_PART) a->ack = ack;
     if (end != SESSION_READ_MANY) return end == SESSION_READ_GAVE_WAY;
-    r->fuel += SESSION_ACK_COUNT_MAX * RESULT_FUEL;
     txn_begin(r, 0, 1);
     session_ack(&r->tx, s->id, ack, (struct bytes){ 0 });
     commit_part(r);
@@ -132,9 +135,6 @@ void ack_resolve(struct resolver *r, const struct asker *a, const struct request
     end = s.counted ? results_read(r, &s, &through, q->except)
                     : results_read(r, &s, &all, (struct bytes){ 0 });
     if (end == SESSION_READ_GAVE_WAY) return;
-    r->fuel += (session_results_in(&r->pending.view, &s, through) +
-                q->except.len / SESSION_SEQ_BYTES) *
-               EXCEPTION_FUEL;
     txn_begin(r, 0, 1);
     if (s.counted || end == SESSION_READ_ALL)
         session_ack(&r->tx, a->session, through, q->except);

@@ -135,12 +135,10 @@ static void plan_wake(struct driver *d)
 
     if (d->gathers) {
         wake_at(d, d->gather.wake_us);
-    } else if (d->config.shares->pausing ||
-               scheduler_state(s, STAGE_CLIENTS) == STAGE_WAITING ||
+    } else if (scheduler_state(s, STAGE_CLIENTS) == STAGE_WAITING ||
                scheduler_state(s, STAGE_LEADER) == STAGE_WAITING) {
         wake_at(d, clock_us() + RETRY_US);
     }
-    d->config.shares->pausing = false;
 }
 
 /* The log's thread stores its position and then reads the flag. The opposite order here ensures

@@ -144,6 +144,7 @@ uint64_t rig_submit(struct rig *g, const struct request *q)
     request_encode(&g->request, &named);
     request.request = buf_bytes(&g->request);
     g->code = (g->patient ? resolver_try : resolver_submit)(g->resolver, &request, g->now);
+    if (g->patient) resolver_run(g->resolver, g->now, true);
     return g->tag;
 }
 
@@ -170,7 +171,7 @@ bool rig_take(struct rig *g)
 void rig_settle(struct rig *g)
 {
     /* Bounded, for calls that wake each other for ever. */
-    for (int i = 0; i < 100 && resolver_has_batch(g->resolver); i++) {
+    for (int i = 0; i < 100 && (resolver_has_batch(g->resolver) || resolver_has_work(g->resolver)); i++) {
         rig_take(g);
         resolver_turn(g->resolver);
         resolver_tick(g->resolver, g->now);

@@ -389,6 +389,7 @@ bool trio_restart(struct trio *t, uint32_t id)
                    .seed = 1 },
         .founders = n->joins ? (struct roster){ 0 } : founders_of(t, n),
         .incarnation = n->incarnation,
+        .shares = &t->shares,
         .io = { n, io_send, io_write, io_read_log, io_txn, io_answer, io_ready, io_more,
                 io_role, io_applied, io_recalled, io_attached, io_members, io_removed,
                 io_level, io_stop, NULL, NULL, NULL, io_flush },

@@ -84,6 +84,7 @@ struct trio {
     uint64_t fuel;              /* that each costs */
     bool disk_is_cold;          /* each run gives way */
     uint64_t tag;               /* the last one used */
+    struct user_shares shares; /* of all replicas */
     uint64_t flow;              /* of what is submitted from now on; 0 at first */
     int code;                   /* of the last submit or read */
     struct trio_answer answers[TRIO_TAGS_MAX];

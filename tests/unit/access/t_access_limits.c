@@ -5,7 +5,7 @@
 #include "core/access/recipe_words.h"
 #include "core/access/requirement.h"
 #include "core/access/rule_inside.h"
-#include "core/access/user_pace.h"
+#include "core/access/user_shares.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/machine/tx_rig.h"
 
@@ -380,22 +380,10 @@ static void a_row_that_is_reused_has_only_its_new_path(void)
     denials_fini(&denials);
 }
 
-static void work_is_paid_for_at_its_exact_price(void)
+static void a_share_admits_only_what_fits(void)
 {
     struct user_shares s = { .max = { [SHARE_WORK] = 50, [SHARE_RATE] = 1 }, .now_ms = 9 };
-    const struct user_usage ann = { .link.hash = 1, .name = "ann" },
-                            bob = { .link.hash = 2 };
-    struct user_pace pace = { 0 };
-
-    pace_note_active(&s, &bob, 0);
-    pace_charge(&s, &ann, &pace, 2000, 0);
-    IS(pace.paid_us, 8000);
-    OK(pace_must_wait(&s, &ann, &pace, 3) && !pace_must_wait(&s, &ann, &pace, 4));
-    pace_charge(&s, &ann, &pace, 1000000, 999);
-    pace_charge(&s, &ann, &pace, 1000000, 999);
-    IS(pace.paid_us, 999000 + PACE_BURST_US + 2 * PACE_PRICE_US_MAX);
-    OK(pace_must_wait(&s, &ann, &pace, 999) &&
-       !pace_must_wait(&s, &ann, &pace, PACE_ACTIVE_MS));
+    const struct user_usage ann = { .link.hash = 1, .name = "ann" };
 
     OK(share_has_room(NULL, &ann, SHARE_RATE, 2) &&
        share_has_room(&s, NULL, SHARE_RATE, 2));
@@ -481,7 +469,7 @@ int main(void)
     TEST(the_deciding_rule_is_named);
     TEST(a_deny_rule_that_blocks_a_word_is_named);
     TEST(a_row_that_is_reused_has_only_its_new_path);
-    TEST(work_is_paid_for_at_its_exact_price);
+    TEST(a_share_admits_only_what_fits);
     TEST(a_quote_counts_only_at_the_start_of_a_word_or_a_name);
     TEST(a_reader_stops_at_its_first_mistake_and_reads_nothing_after_its_text);
     TEST(a_secret_or_a_number_with_a_stray_byte_is_no_key);

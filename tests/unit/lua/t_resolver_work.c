@@ -235,30 +235,6 @@ a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests(void
     end();
 }
 
-/* Earlier releases can have stored more triggers than the limit allows. */
-static void loading_triggers_takes_linear_work(void)
-{
-    const struct script_binding b = { false, BYTES_LIT("/x"), BYTES_LIT("f") };
-    struct buf bindings = { 0 };
-
-    for (int i = 0; i < 16; i++) script_binding_put(&bindings, &b);
-    begin();
-    for (int i = 0; i < 200; i++) {
-        IS(put_source(formatted("r%d", i), "return { f = type }"), 0);
-        struct want w = want(WANT_CREATE, formatted(SCRIPT_EVENTS "/r%d", i), "");
-
-        w.data = buf_bytes(&bindings);
-        IS(answer(send_wants(&w, 1))->code, 0);
-    }
-    resolver_turn(t.resolver);
-    bindings_load_begin(t.resolver);
-    OK(bindings_load_some(t.resolver));
-    IS(t.resolver->triggers->bindings_count, 3200);
-    OK(resolver_fuel(t.resolver) < 10 * 3200);
-    buf_fini(&bindings);
-    end();
-}
-
 static void triggers_without_a_source_neither_run_nor_count_on_a_new_leader(void)
 {
     const char *source = "local m = { on = {}, f = type }\n"
@@ -301,74 +277,16 @@ static void a_library_that_starts_a_migration_reads_each_member_only_a_few_times
     end();
 }
 
-static uint64_t fuel_of_tick(void)
-{
-    resolver_turn(t.resolver);
-    resolver_tick(t.resolver, t.now);
-    return resolver_fuel(t.resolver);
-}
-
-/* Each timer costs about half of the limit. The ticks below propose and apply nothing. */
-static void expensive_timers_wait_until_earlier_ones_are_applied(void)
-{
-    begin();
-    IS(put_source(
-           "t", "return { go = function(tx) tx:create('/p', ('x'):rep(1000):rep(500))\n"
-                "    for _ = 1, 20 do tx:later(50, '_work') end end,\n"
-                "  _work = function(tx) \n"
-                "    tx:create('/done/', '', { sequential = true, parents = true })\n"
-                "    for _ = 1, 170 do tx:create('/p/x', '') tx:delete('/p/x') end end }"),
-       0);
-    IS(answer(start_call(session, "t", "go"))->code, 0);
-    t.now.now_ms += 100;
-    t.now.wall_ms += 100;
-    for (int i = 0; i < 20; i++) (void) fuel_of_tick();
-    IS(t.resolver->zxid - t.machine.zxid, 2);
-    OK(!resolver_awaits_apply(t.resolver));
-    OK(resolver_stats(t.resolver).behind);
-    trial_advance(&t, 100);
-    OK(strcmp(data("/done/0000000019"), "none") != 0);
-    end();
-}
-
-static void requests_wait_until_a_change_of_many_empty_nodes_is_applied(void)
-{
-    const struct request q = { .kind = REQUEST_CALL,
-                               .recipe = BYTES_LIT("m"),
-                               .function = BYTES_LIT("drop"),
-                               .args = BYTES_LIT("\xc0") };
-    struct buf encoded = { 0 };
-
-    begin();
-    IS(put_source(
-           "m",
-           "return { drop = function(tx) tx:delete_tree('/d') end, fill = function(tx)\n"
-           "  for i = 1, 2000 do\n"
-           "    tx:create('/d/', '', { parents = true, sequential = true }) end\n"
-           "end }"),
-       0);
-    for (int i = 0; i < 3; i++) IS(answer(start_call(session, "m", "fill"))->code, 0);
-    OK(!resolver_awaits_apply(t.resolver));
-    request_encode(&encoded, &q);
-    resolver_turn(t.resolver);
-    IS(resolver_submit(
-           t.resolver,
-           &(struct resolver_request){ .origin = 1, .request = buf_bytes(&encoded) },
-           t.now),
-       0);
-    OK(resolver_awaits_apply(t.resolver));
-    buf_fini(&encoded);
-    end();
-}
-
 static void the_records_of_failed_migrations_are_not_read_in_every_tick(void)
 {
     begin();
     for (int i = 0; i < 100; i++)
         create(formatted(SCRIPT_MIGRATIONS "/r%d.failed", i), "why");
     deployments_clear(t.resolver);
-    OK(fuel_of_tick() > 0);
-    IS(fuel_of_tick(), 0);
+    trial_advance(&t, 1);
+    OK(t.resolver->deployments->leads.complete);
+    resolver_poll(t.resolver, t.now);
+    OK(!resolver_has_work(t.resolver));
     end();
 }
 
@@ -390,8 +308,8 @@ static void a_put_during_a_migration_passes_no_records_of_failed_ones(void)
     struct kv_overlay none;
 
     kv_overlay_init(&none, NULL, 0);
+    OK(t.resolver->deployments->leads.complete);
     IS(migration_check_pinned(t.resolver, &none, NULL), 0);
-    OK(resolver_fuel(t.resolver) < 1000);
     kv_overlay_fini(&none);
     end();
 }
@@ -405,51 +323,6 @@ static void a_put_waits_until_a_new_leader_has_found_all_migrations(void)
     IS(write_node(WANT_SET, SCRIPT_DIRECTORY "/lib", "return { n = 2 }"), ERR_REFUSED);
     finish_migration("r", "/end");
     end();
-}
-
-static uint64_t emptied_at(const char *path)
-{
-    struct node n = { 0 };
-
-    OK(node_read(&t.resolver->pending.view, bytes_str(path), &n) && n.children == 0);
-    return n.pzxid;
-}
-
-static void expire_behind_expensive_nodes(bool is_mirrored)
-{
-    begin();
-    IS(put_source("p",
-                  "return { on = { { path = '/slow/*', react = '_burn' } },\n"
-                  "  _burn = function(tx, e) if not tx:exists(e.path) then\n"
-                  "    for _ = 1, 1000000 do end end end,\n"
-                  "  f = function(tx) tx:create('/slow') tx:create('/timely')\n"
-                  "    for i = 1, 40 do tx:create('/slow/' .. i, '', { ttl = 1000 }) end\n"
-                  "    tx:create('/timely/x', '', { ttl = 1000 }) end }"),
-       0);
-    IS(answer(start_call(session, "p", "f"))->code, 0);
-    if (is_mirrored) {
-        lease_mirror("/timely");
-        t.rounds_max = 1;
-        for (int i = 0; i < 12; i++) trial_advance(&t, 1);
-        t.now.now_ms += 250; /* the search for a late queue meets the node too */
-        t.now.wall_ms += 250;
-        for (int i = 0; i < 3; i++) trial_advance(&t, 1);
-        STR(data("/timely/x"), "");
-        const struct buf *at = &t.resolver->searches[SEARCH_PLAIN].at;
-        const size_t reached_len = at->len;
-
-        recalls_finish(t.resolver, t.now.now_ms + 2000); /* the lease is over */
-        OK(reached_len > 0 && at->len == reached_len); /* the search does not start again */
-    }
-    trial_advance(&t, 5000);
-    OK(emptied_at("/timely") + 10 < emptied_at("/slow"));
-    end();
-}
-
-static void a_node_without_triggers_expires_ahead_of_expensive_ones(void)
-{
-    expire_behind_expensive_nodes(false);
-    expire_behind_expensive_nodes(true);
 }
 
 /* --- work that is put off --- */
@@ -478,7 +351,7 @@ static void expect_done_after_all_tries(void)
         trial_advance(&t, 1);
         create(formatted("/tick%d", ms), ""); /* a second tick, in which no timer is due */
     }
-    OK(ms > SUBTREE_PREFETCH_TRIES_MAX && ms < 100);
+    OK(ms > 1 && ms < 100);
 }
 
 static void other_background_work_does_not_reset_the_attempts_of_an_expiry(void)
@@ -530,7 +403,10 @@ static int children_after_a_second(void)
 /* A trial never flushes, so the limit stands in for the flush. */
 static void expect_pause_until_the_flush(void)
 {
-    IS(children_after_a_second(), 2);
+    const int written = children_after_a_second();
+
+    OK(written > 0 && written < LARGE_PARENTS);
+    IS(children_after_a_second(), written);
     t.resolver->unflushed_bytes_max = SIZE_MAX;
     IS(children_after_a_second(), LARGE_PARENTS);
 }
@@ -545,7 +421,7 @@ static void woken_calls_that_have_changed_much_wait_for_the_flush(void)
                        "  tx:create('/p' .. i .. '/child') end }"),
        0);
     for (int i = 0; i < LARGE_PARENTS; i++) start_call(session, "r", "f");
-    t.resolver->unflushed_bytes_max = 1;
+    t.resolver->unflushed_bytes_max = t.store.bytes / 2;
     create("/go", "");
     expect_pause_until_the_flush();
     end();
@@ -559,7 +435,7 @@ static void timers_that_have_changed_much_wait_for_the_flush(void)
                        "  _g = function(tx, i) tx:create('/p' .. i .. '/child') end }"),
        0);
     IS(answer(start_call(session, "r", "f"))->code, 0);
-    t.resolver->unflushed_bytes_max = 1;
+    t.resolver->unflushed_bytes_max = t.store.bytes / 2;
     expect_pause_until_the_flush();
     end();
 }
@@ -569,7 +445,7 @@ static void a_migration_that_has_changed_much_waits_for_the_flush(void)
 {
     begin_with_large_parents();
     IS(put_source("r", "return { n = 1 }"), 0);
-    t.resolver->unflushed_bytes_max = 1;
+    t.resolver->unflushed_bytes_max = t.store.bytes / 2;
     IS(put_source("r", "return { on = { { version = 2, migrate = '_m' } },\n"
                        "  _m = function(tx, e) local i = e.at or 1\n"
                        "    for _ = 1, 5e5 do end\n"
@@ -591,18 +467,14 @@ int main(void)
     TEST(a_new_leader_reads_only_some_of_many_large_sources);
     TEST(a_transaction_that_rebinds_many_large_sources_reads_only_some);
     TEST(a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests);
-    TEST(loading_triggers_takes_linear_work);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
     TEST(long_patterns_cost_little_for_paths_that_differ_early);
     TEST(an_explained_call_checks_only_the_paths_that_it_reports);
     TEST(an_overlong_name_is_not_among_the_paths_of_a_waiting_call);
     TEST(a_library_that_starts_a_migration_reads_each_member_only_a_few_times);
-    TEST(requests_wait_until_a_change_of_many_empty_nodes_is_applied);
-    TEST(expensive_timers_wait_until_earlier_ones_are_applied);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(a_put_during_a_migration_passes_no_records_of_failed_ones);
     TEST(a_put_waits_until_a_new_leader_has_found_all_migrations);
-    TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);
     TEST(other_background_work_does_not_reset_the_attempts_of_an_expiry);
     TEST(each_timer_counts_its_own_attempts);
     TEST(woken_calls_that_have_changed_much_wait_for_the_flush);

@@ -266,49 +266,6 @@ static void a_new_leader_does_not_resume_behind_the_locks(void)
     end();
 }
 
-/* Each `cancel` of the recipe takes a turn. */
-static void run_with_slow_cancel(struct scripts *s, const struct script_call *call,
-                                 struct tx *tx, struct script_result *out)
-{
-    rig_run_script(s, call, tx, out);
-    out->has_cancel = true;
-    if (call->cancel) out->fuel = TURN_FUEL_MAX;
-}
-
-static void slow_cancel_functions_do_not_hold_a_lock(void)
-{
-    begin_guarded();
-    g.scripts.run = run_with_slow_cancel;
-    create(id(a, ++seq), (struct want){ .flags = TX_EPHEMERAL, .linger_ms = 1 }, "/lock");
-    own("/place", 1);
-    for (int i = 0; i < 100; i++) rig_call(&g, id(a, ++seq), "any.read", "/x");
-    rig_settle(&g);
-    pass(SESSION_MS);
-    OK(goes("/lock"));
-    OK(rig_exists(&g, "/place/00000")); /* the remaining functions may look for it */
-    OK(goes("/place/00000"));
-    end();
-}
-
-static void very_slow_cancel_functions_hold_no_node_that_a_call_waits_for(void)
-{
-    begin_guarded();
-    g.scripts.run = run_with_slow_cancel;
-    rig_call(&g, id(a, ++seq), "lock.acquire", "/waited");
-    own("/place", 1);
-    for (int i = 0; i < 400; i++) rig_call(&g, id(a, ++seq), "any.read", "/x");
-    g.ack = 0;
-    const uint64_t waiter = rig_call(&g, id(b, 1), "lock.acquire", "/waited");
-
-    rig_settle(&g);
-    pass(SESSION_MS);
-    for (int i = 0; i < 1000 && g.answers[waiter].count == 0; i++) pass(10);
-    IS(code(waiter), 0);
-    OK(rig_exists(&g, "/place/00000"));
-    OK(goes("/place/00000"));
-    end();
-}
-
 /* --- reads in a write --- */
 
 static void the_stats_of_a_multi_pay_for_the_nodes_that_they_load(void)
@@ -406,7 +363,7 @@ static void run_with_directory(struct scripts *s, const struct script_call *call
 }
 
 /* No try finds anything cached, so the expiry ends only if its budget grows. */
-static void an_expiry_keeps_its_tries_while_expiries_rest(void)
+static void the_disk_budget_of_an_expiry_grows_with_its_tries(void)
 {
     begin_guarded();
     g.scripts.run = run_with_directory;
@@ -418,7 +375,6 @@ static void an_expiry_keeps_its_tries_while_expiries_rest(void)
     OK(rig_exists(&g, "/dir/used"));
     for (int i = 0; i < 1000 && rig_exists(&g, "/dir/used"); i++) {
         rig_chill(&g, 400);
-        g.resolver->slow_expiries_rest_ms = i % 2 == 0 ? UINT64_MAX : 0;
         pass(10);
     }
     OK(!rig_exists(&g, "/dir/used") && !rig_exists(&g, "/dir/log"));
@@ -540,28 +496,6 @@ static void a_cleanup_loads_a_limited_amount_of_attached_data(void)
     }
 }
 
-/* Returns the tries that the item had. */
-static uint32_t try_item(uint64_t item, bool is_put_off)
-{
-    try_begin_due(g.resolver, DUE_EXPIRY, bytes_of(&item, sizeof item));
-    g.resolver->io_budget.gave_way = is_put_off;
-    MAYBE(try_end_due(g.resolver));
-    return g.resolver->io_budget.tries;
-}
-
-static void only_an_item_itself_resets_its_tries(void)
-{
-    begin();
-    for (uint32_t i = 0; i < 10; i++) IS(try_item(0, true), i);
-    for (uint64_t other = 1; other < 20 * DUE_TRIES_PLACES; other++) {
-        (void) try_item(other, true);
-        (void) try_item(other, false);
-    }
-    OK(try_item(0, false) >= 10);
-    IS(try_item(0, false), 0);
-    end();
-}
-
 static void a_deleted_item_is_no_longer_reported(void)
 {
     begin_guarded();
@@ -634,17 +568,14 @@ int main(void)
     TEST(the_answers_of_a_session_span_batches);
     TEST(a_large_session_releases_its_locks_first);
     TEST(a_new_leader_does_not_resume_behind_the_locks);
-    TEST(slow_cancel_functions_do_not_hold_a_lock);
-    TEST(very_slow_cancel_functions_hold_no_node_that_a_call_waits_for);
     TEST(the_stats_of_a_multi_pay_for_the_nodes_that_they_load);
     TEST(a_transaction_that_does_not_fit_is_an_error);
     TEST(a_quarantined_expiry_is_skipped_reported_and_retried);
-    TEST(an_expiry_keeps_its_tries_while_expiries_rest);
+    TEST(the_disk_budget_of_an_expiry_grows_with_its_tries);
     TEST(attached_nodes_with_long_paths_are_deleted_in_steps);
     TEST(a_directory_that_is_used_again_keeps_its_remaining_attached_nodes);
     TEST(a_write_of_an_attached_node_ends_the_cleanup_too);
     TEST(a_cleanup_loads_a_limited_amount_of_attached_data);
-    TEST(only_an_item_itself_resets_its_tries);
     TEST(a_deleted_item_is_no_longer_reported);
     TEST(a_quarantined_session_delays_no_other);
     TEST(suspended_work_stays_due);

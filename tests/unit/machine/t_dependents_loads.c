@@ -18,11 +18,12 @@ static uint32_t send_within(const struct want *list, uint32_t count, uint64_t tu
     for (; r.tries < tries_max; r.tries++) {
         resolver_turn(t.resolver);
         const uint64_t reads_before = reads.count;
+        const uint64_t fuel = resolver_fuel(t.resolver);
         const int code = resolver_try(t.resolver, &r, t.now);
 
         reads_of_attempt = reads.count - reads_before;
         if (code != ERR_PENDING) break;
-        OK(resolver_fuel(t.resolver) < turn_fuel_max &&
+        OK(resolver_fuel(t.resolver) - fuel < turn_fuel_max &&
            resolver_prefetch_subtree(t.resolver));
     }
     trial_advance(&t, 1);
@@ -314,12 +315,13 @@ static void a_rollback_of_many_recipes_examines_their_migration_once(void)
     t.rounds_max = 1;
     IS(answer(send_wants(put, COUNT))->code, 0);
     OK(migrates("a0"));
-    resolver_turn(t.resolver);
+    const uint64_t fuel = resolver_fuel(t.resolver);
+
     for (int i = 0; i < COUNT; i++) {
         put[i].data = BYTES_LIT("return { n = 1 }");
         OK(migration_is_aborted_by(t.resolver, &put[i]));
     }
-    OK(resolver_fuel(t.resolver) < SCRIPT_FUEL_MAX / 10);
+    OK(resolver_fuel(t.resolver) - fuel < SCRIPT_FUEL_MAX / 10);
     IS(answer(send_wants(put, COUNT))->code, 0);
     await_migration("a0");
     STR(data(RECIPES "a0"), "return { n = 1 }");
@@ -351,7 +353,6 @@ static void a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once
     t.rounds_max = 1;
     IS(answer(send_as(1, want(WANT_CREATE, "/first", "")))->code, 0);
     OK(!trial_call_at(&t, early)->answered);
-    OK(resolver_fuel(t.resolver) < 2 * SCRIPT_FUEL_MAX);
     trial_settle(&t);
     IS(answer(early)->code, 0);
     STR(data(RECIPES "lib"), " " SLOW_LIBRARY);

@@ -170,8 +170,8 @@ static void a_timer_sleeps_until_the_earliest_of_its_schedules_and_a_look_costs_
     const uint64_t fuel = t.resolver->fuel;
 
     timer_wake_at(t.resolver, scheduled("r"), 0);
-    timers_run_due(t.resolver);
-    IS(t.resolver->fuel - fuel, 1000);
+    resolver_tick(t.resolver, t.now);
+    IS(t.resolver->fuel - fuel, 0);
     IS(resolver_timers_failing(t.resolver), 0);
     IS(write_node(WANT_DELETE, SCRIPT_DIRECTORY "/r", NULL), 0);
     trial_advance(&t, 1);
@@ -188,10 +188,13 @@ static void a_timer_looks_again_every_50_ms_while_its_recipe_migrates(void)
            "r",
            STAGED("", "") "m.on[2] = { every = 60000, run = 'f' } m.f = type return m"),
        0);
-    t.resolver->fuel = 0;
     timer_wake_at(t.resolver, scheduled("r"), 0);
-    timers_run_due(t.resolver);
+    resolver_turn(t.resolver);
+    work_remove(
+        &LIST_FIRST(&t.resolver->deployments->leads.by_age, struct lead, by_age)->work);
+    resolver_tick(t.resolver, t.now);
     IS(scheduled("r")->due.ms, t.resolver->time_ms + 50);
+    trial_new_leader(&t);
     finish_migration("r", "/end");
     end();
 }

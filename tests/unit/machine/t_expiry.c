@@ -214,29 +214,29 @@ static void deadlines_agree_with_a_plain_array(void)
     IS(wrong, 0);
 }
 
-static void a_user_skips_the_turns_that_it_owes(void)
+static void a_renewal_saves_a_session_that_was_set_aside(void)
 {
-    fresh();
+    struct expiry *all = expiry_new();
+
     for (uint64_t id = 1; id <= 2; id++) {
-        expiry_add(e, id, 100 * id, 1000);
-        expiry_assign(e, id, id);
+        expiry_add(all, id, 1000, 0);
+        IS(expiry_first_due(all, 1000), id);
+        expiry_set_aside(all, id);
     }
-    IS(expiry_first_due(e, 1200), 1);
-    expiry_yield(e, 1200, 2);
-    for (int turn = 0; turn < 3; turn++) {
-        IS(expiry_first_due(e, 1200), 2);
-        OK(!expiry_skips_turn(e, 1200));
-        expiry_yield(e, 1200, 0);
-        IS(expiry_first_due(e, 1200), 1);
-        IS(expiry_skips_turn(e, 1200), turn < 2);
-    }
+    IS(expiry_first_due(all, 1000), 0);
+    OK(expiry_renew(all, 2, 1100) != NULL);
+    OK(expiry_confirm(all, 1, 1200));
+    expiry_remove(all, 1);
+    OK(!expiry_confirm(all, 1, 1200) && !expiry_confirm(all, 2, 1200));
+    IS(expiry_first_due(all, 2100), 2);
+    expiry_free(all);
 }
 
 int main(void)
 {
     seed = tap_seed(1);
     TEST(a_session_is_due_when_its_timeout_has_passed);
-    TEST(a_user_skips_the_turns_that_it_owes);
+    TEST(a_renewal_saves_a_session_that_was_set_aside);
     TEST(what_is_due_comes_by_deadline_then_by_id);
     TEST(a_renewal_gives_the_full_timeout_again);
     TEST(a_late_renewal_never_moves_a_deadline_back);

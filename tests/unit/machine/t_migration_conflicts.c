@@ -486,7 +486,7 @@ static void small_events_are_deferred_on_a_full_disk_within_its_budget(void)
         IS(put_source("r", OLD), 0);
         IS(put_source("r", STAGED("", "") ON_DELETE("note", "tx:delete('/log')")), 0);
         resolver_full(t.resolver, true);
-        if (is_used_up) t.resolver->unpaid_full.reserve_bytes = FULL_RESERVE_BYTES_MAX;
+        if (is_used_up) t.resolver->reserve_bytes = FULL_RESERVE_BYTES_MAX;
         end_session();
         resolver_full(t.resolver, false);
         IS(logged("note", "the disk is full"), is_used_up);

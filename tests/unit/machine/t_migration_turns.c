@@ -2,7 +2,6 @@
  *
  * Method: a slow function uses up a tick, and with t.rounds_max = 1 each step of virtual time is
  * one tick. */
-#include "core/access/user_pace.h"
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_teams.h"
@@ -100,73 +99,10 @@ static void every_migration_of_an_owner_keeps_the_libraries_for_its_rollback(voi
     end();
 }
 
-static void a_blocked_migration_does_not_end_the_pass_of_the_others(void)
-{
-    static struct user_shares unlimited;
-
-    begin();
-    const uint64_t pay = open_team("pay"), shop = open_team("shop");
-    struct deployments *d = t.resolver->deployments;
-
-    t.resolver->shares = &unlimited;
-    t.rounds_max = 1;
-    migrate_as(shop, "shop_a", SLOW "return (event.at or 0) + 1");
-    migrate_as(pay, "pay_a", SLOW "return (event.at or 0) + 1");
-    migrate_as(pay, "pay_b", SLOW "return (event.at or 0) + 1");
-    for (int i = 0; i < 4; i++) {
-        resolver_turn(t.resolver);
-        buf_clear(&d->recalling);
-        buf_put_bytes(&d->recalling, BYTES_LIT("shop_a"));
-        buf_put_bytes(&d->recalling, BYTES_LIT("pay_a"));
-        migrations_run(t.resolver);
-        OK(d->behind);
-    }
-    buf_clear(&d->recalling);
-    t.resolver->shares = NULL;
-    end();
-}
-
-/* A step that waits for another migration changes nothing, but uses up the owner's share. */
-static void the_migrations_of_a_paused_owner_take_turns(void)
-{
-    enum { WAITING_MAX = 3 };
-    static struct user_shares shares;
-    const struct user_usage other = { .link.hash = 1 };
-
-    for (int waiting = 1; waiting <= WAITING_MAX; waiting++) {
-        begin();
-        const uint64_t pay = open_team("pay");
-
-        shares = (struct user_shares){ .max = { [SHARE_WORK] = 2 } };
-        t.resolver->shares = &shares;
-        t.rounds_max = 1;
-        for (int i = 0; i < waiting; i++) {
-            migrate_as(
-                pay, formatted("pay_%d", i),
-                UNTIL("/pay") "while tx:fuel() > 900000 do end tx:call('pay_last.f', {})");
-        }
-        migrate_as(pay, "pay_last", UNTIL("/pay/end"));
-        create("/pay", "");
-        for (int ms = 0; ms < 10000 && migrates("pay_last"); ms++) {
-            pace_note_active(&shares, &other, t.now.now_ms);
-            if (ms == 2000) {
-                OK(migrates("pay_0"));
-                create("/pay/end", "");
-            }
-            trial_advance(&t, 1);
-        }
-        OK(!migrates("pay_last"));
-        t.resolver->shares = NULL;
-        end();
-    }
-}
-
 int main(void)
 {
     TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
     TEST(cheap_steps_of_a_migration_do_not_alternate_with_expensive_ones);
     TEST(every_migration_of_an_owner_keeps_the_libraries_for_its_rollback);
-    TEST(a_blocked_migration_does_not_end_the_pass_of_the_others);
-    TEST(the_migrations_of_a_paused_owner_take_turns);
     return tap_done();
 }

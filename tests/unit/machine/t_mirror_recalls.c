@@ -1,6 +1,4 @@
 /* Every cause of a change waits for the recall of a mirror lease, and delays nothing else. */
-#include "core/access/user_pace.h"
-#include "core/resolver/txn/pacing.h"
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "tests/lib/machine/resolver_one.h"
@@ -189,9 +187,6 @@ static void an_earlier_acknowledgement_does_not_end_a_recall(void)
 
 static void no_lease_is_granted_until_a_paused_expiry_has_had_its_turn(void)
 {
-    struct user_shares shares = { .max = { [SHARE_WORK] = 20 } };
-    const struct user_usage other = { .link.hash = 1 };
-
     begin_enabled();
     rig_want(
         &g, none,
@@ -199,16 +194,15 @@ static void no_lease_is_granted_until_a_paused_expiry_has_had_its_turn(void)
     rig_settle(&g);
     lease();
     pass(300);
-    g.resolver->shares = &shares;
-    pace_note_active(&shares, &other, g.now.now_ms);
-    pacing_charge_expiries(g.resolver, 0, 50);
+    g.resolver->unflushed_bytes_max = 1; /* shuts the write gate */
     acknowledge();
-    for (int i = 0; i < 30 && rig_exists(&g, "/m/e"); i++) {
-        OK(!is_granted("/m"));
+    for (int i = 0; i < 20; i++) {
+        OK(!is_granted("/m") && rig_exists(&g, "/m/e"));
         pass(20);
     }
+    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    pass(20);
     OK(!rig_exists(&g, "/m/e"));
-    g.resolver->shares = NULL;
     lease();
     end();
 }
@@ -375,9 +369,14 @@ static void the_cleanup_of_a_call_that_fails_waits(void)
     const uint64_t tag = rig_submit(&g, &q);
 
     pass(10);
-    IS(code(tag), ERR_GUARD_FAILED);
+    IS(g.code, ERR_PENDING);
+    IS(g.answers[tag].count, 0);
     OK(rig_exists(&g, TICKET));
     acknowledge();
+    const uint64_t again = rig_submit(&g, &q);
+
+    rig_settle(&g);
+    IS(code(again), ERR_GUARD_FAILED);
     OK(!rig_exists(&g, TICKET));
     buf_fini(&guard);
     end();

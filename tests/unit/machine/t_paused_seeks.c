@@ -16,7 +16,7 @@
 #include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
-enum { DEAD = 1000, SLICE_US = 10, STEPS = 300, MARKS_MAX = DEAD / 3 };
+enum { DEAD = 1000, SEEK_SLICE_US = 10, STEPS = 300, MARKS_MAX = DEAD / 3 };
 
 static const char source[] =
     "local options = %s "
@@ -28,7 +28,7 @@ static const char source[] =
     "fill = function(tx) tx:create('/d/z', 'x', options) %s end, "
     "clear = function(tx) %s end, f = function(tx) %s end }";
 
-struct work {
+struct seeks {
     const char *options;      /* of all nodes */
     const char *fill, *clear; /* replace the creation and deletion of the 1,000 nodes */
     const char *records;      /* or the start of their paths, below /tidelock */
@@ -121,7 +121,7 @@ static const char *or_else(const char *text, const char *otherwise)
     return text != NULL ? text : otherwise;
 }
 
-static void write_records(const struct work *w, enum want_kind kind, uint32_t first,
+static void write_records(const struct seeks *w, enum want_kind kind, uint32_t first,
                           uint32_t count)
 {
     struct buf wants = { 0 };
@@ -141,7 +141,7 @@ static void write_records(const struct work *w, enum want_kind kind, uint32_t fi
     buf_fini(&wants);
 }
 
-static void prepare(const struct work *w)
+static void prepare(const struct seeks *w)
 {
     char text[1000];
 
@@ -187,7 +187,7 @@ static bool slow_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
 }
 
 /* Describes the outcome in `out`. */
-static void run(const struct work *w, uint64_t slice_us, struct buf *out)
+static void run(const struct seeks *w, uint64_t slice_us, struct buf *out)
 {
     struct lua_host *host =
         host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
@@ -221,13 +221,13 @@ static void run(const struct work *w, uint64_t slice_us, struct buf *out)
     host_free(host);
 }
 
-static void compare(const struct work *w)
+static void compare(const struct seeks *w)
 {
     struct buf at_once = { 0 }, in_slices = { 0 };
 
     run(w, 0, &at_once);
     OK(marks_max >= DEAD);
-    run(w, SLICE_US, &in_slices);
+    run(w, SEEK_SLICE_US, &in_slices);
     OK(marks_max <= MARKS_MAX);
     OK(bytes_equal(buf_bytes(&at_once), buf_bytes(&in_slices)));
     buf_fini(&at_once);
@@ -238,12 +238,12 @@ static void compare(const struct work *w)
 
 static void a_recipe_sees_the_children_behind_deleted_ones(void)
 {
-    compare(&(struct work){ .body = "return tx:children('/d')" });
-    compare(&(struct work){ .body = "return tx:first('/d')" });
-    compare(&(struct work){
+    compare(&(struct seeks){ .body = "return tx:children('/d')" });
+    compare(&(struct seeks){ .body = "return tx:first('/d')" });
+    compare(&(struct seeks){
         .body = "tx:create('/d/a') tx:delete('/d/z') return tx:last('/d')" });
-    compare(&(struct work){ .body = "for name in tx:each('/d') do return name end" });
-    compare(&(struct work){ .body = "return tx:owned('/d')", .options = EPHEMERAL });
+    compare(&(struct seeks){ .body = "for name in tx:each('/d') do return name end" });
+    compare(&(struct seeks){ .body = "return tx:owned('/d')", .options = EPHEMERAL });
 }
 
 static void a_subtree_is_deleted_copied_and_counted_whole(void)
@@ -251,19 +251,19 @@ static void a_subtree_is_deleted_copied_and_counted_whole(void)
     const struct bytes d = BYTES_LIT("/d");
 
     compare(
-        &(struct work){ .want = { .kind = WANT_DELETE_TREE, .path = d }, .gone = "/d" });
-    compare(&(struct work){ .want = { .kind = WANT_DELETE_TREE, .path = d, .partly = true },
-                            .gone = "/d" });
+        &(struct seeks){ .want = { .kind = WANT_DELETE_TREE, .path = d }, .gone = "/d" });
+    compare(&(struct seeks){
+        .want = { .kind = WANT_DELETE_TREE, .path = d, .partly = true }, .gone = "/d" });
     compare(
-        &(struct work){ .want = { .kind = WANT_COPY, .path = d, .to = BYTES_LIT("/e") } });
-    compare(&(struct work){ .want = { .kind = WANT_QUOTA, .path = d, .nodes_max = 10 } });
-    compare(&(struct work){ .body = "tx:delete_tree('/d')", .gone = "/d" });
+        &(struct seeks){ .want = { .kind = WANT_COPY, .path = d, .to = BYTES_LIT("/e") } });
+    compare(&(struct seeks){ .want = { .kind = WANT_QUOTA, .path = d, .nodes_max = 10 } });
+    compare(&(struct seeks){ .body = "tx:delete_tree('/d')", .gone = "/d" });
 }
 
 /* A list in key order passes these deletions in every attempt, but a walk never does. */
 static void a_changed_subtree_with_a_deleted_directory_is_deleted_and_copied(void)
 {
-    struct work w = {
+    struct seeks w = {
         .fill = "create(tx, 'm', 400) create(tx, 'old/', 1000) create(tx, 'p/', 1)",
         .clear = "for i = 1, 1000 do tx:delete(('/d/old/%04d'):format(i)) end "
                  "tx:delete('/d/old')",
@@ -281,26 +281,27 @@ static void a_subtree_is_walked_if_its_list_passes_many_short_runs_of_deletions(
 {
     struct buf out = { 0 };
 
-    run(&(struct work){ .fill = "create(tx, 'm', 300) for i = 1, 10 do create(tx, 'k' .. i "
-                                ".. '/', 1) create(tx, 'k' .. i .. '/old/', 100) end",
-                        .clear =
-                            "for i = 1, 10 do tx:delete_tree('/d/k' .. i .. '/old') end",
-                        .want = { .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/d") },
-                        .deletes = 1,
-                        .seek_us = 200,
-                        .gone = "/d" },
+    run(&(struct seeks){ .fill =
+                             "create(tx, 'm', 300) for i = 1, 10 do create(tx, 'k' .. i "
+                             ".. '/', 1) create(tx, 'k' .. i .. '/old/', 100) end",
+                         .clear =
+                             "for i = 1, 10 do tx:delete_tree('/d/k' .. i .. '/old') end",
+                         .want = { .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/d") },
+                         .deletes = 1,
+                         .seek_us = 200,
+                         .gone = "/d" },
         0, &out);
     buf_fini(&out);
 }
 
 static void a_session_ends_with_all_its_nodes(void)
 {
-    compare(&(struct work){ .options = EPHEMERAL, .closes = true, .gone = "/d/z" });
+    compare(&(struct seeks){ .options = EPHEMERAL, .closes = true, .gone = "/d/z" });
 }
 
 static void a_node_expires_behind_outdated_times(void)
 {
-    compare(&(struct work){ .options = "{ parents = true, ttl = 2000 }", .gone = "/d/z" });
+    compare(&(struct seeks){ .options = "{ parents = true, ttl = 2000 }", .gone = "/d/z" });
 }
 
 /* The search takes many short slices in one turn, because only their time ends it. */
@@ -308,17 +309,17 @@ static void a_large_session_searches_its_locks_behind_deleted_nodes(void)
 {
     struct buf out = { 0 };
 
-    run(&(struct work){ .options = EPHEMERAL,
-                        .body = "create(tx, 'a', 1200)",
-                        .closes = true,
-                        .gone = "/d/z" },
-        SLICE_US, &out);
+    run(&(struct seeks){ .options = EPHEMERAL,
+                         .body = "create(tx, 'a', 1200)",
+                         .closes = true,
+                         .gone = "/d/z" },
+        SEEK_SLICE_US, &out);
     buf_fini(&out);
 }
 
 static void a_timer_runs_behind_those_that_have_run(void)
 {
-    compare(&(struct work){
+    compare(&(struct seeks){
         .fill = "for _ = 1, 1000 do tx:later(50, '_nothing') end tx:later(2500, '_last')",
         .clear = "",
         .gone = "/d/z" });
@@ -326,28 +327,28 @@ static void a_timer_runs_behind_those_that_have_run(void)
 
 static void an_unused_directory_is_reclaimed_whole(void)
 {
-    compare(&(struct work){ .options = "{ parents = true, transient = true }",
-                            .fill = "create(tx, 'a', 1) create(tx, 'm', 1000)",
-                            .body = "tx:reserve('/', 'd')",
-                            .gone = "/d" });
+    compare(&(struct seeks){ .options = "{ parents = true, transient = true }",
+                             .fill = "create(tx, 'a', 1) create(tx, 'm', 1000)",
+                             .body = "tx:reserve('/', 'd')",
+                             .gone = "/d" });
 }
 
 static void a_transaction_is_not_put_off_for_its_own_deletions(void)
 {
     struct buf out = { 0 };
 
-    run(&(struct work){ .clear =
-                            "for i = 1, 1000, 2 do tx:delete(('/d/m%04d'):format(i)) end",
-                        .body =
-                            "for i = 2, 1000, 2 do tx:delete(('/d/m%04d'):format(i)) end "
-                            "return tx:first('/d')" },
-        SLICE_US, &out);
+    run(&(struct seeks){ .clear =
+                             "for i = 1, 1000, 2 do tx:delete(('/d/m%04d'):format(i)) end",
+                         .body =
+                             "for i = 2, 1000, 2 do tx:delete(('/d/m%04d'):format(i)) end "
+                             "return tx:first('/d')" },
+        SEEK_SLICE_US, &out);
     IS(rig.tries, 0);
     buf_fini(&out);
 }
 
 /* Each seek is shorter than a slice, and all of them take a second. */
-static void run_with_short_seeks(struct work w)
+static void run_with_short_seeks(struct seeks w)
 {
     struct buf out = { 0 };
 
@@ -365,19 +366,19 @@ static void many_short_seeks_fail_their_transaction(void)
                                .to = BYTES_LIT("/e") };
 
     run_with_short_seeks(
-        (struct work){ .want = copy, .deletes = DEAD, .code = ERR_TOO_LARGE });
+        (struct seeks){ .want = copy, .deletes = DEAD, .code = ERR_TOO_LARGE });
+    run_with_short_seeks((struct seeks){ .body = "delete(tx) return tx:first('/d')",
+                                         .code = ERR_TOO_LARGE });
     run_with_short_seeks(
-        (struct work){ .body = "delete(tx) return tx:first('/d')", .code = ERR_TOO_LARGE });
-    run_with_short_seeks(
-        (struct work){ .body = "return #tx:children('/d')", .code = ERR_TOO_LARGE });
+        (struct seeks){ .body = "return #tx:children('/d')", .code = ERR_TOO_LARGE });
 }
 
 static void a_deep_tree_with_slow_seeks_is_deleted_in_steps(void)
 {
     run_with_short_seeks(
-        (struct work){ .fill = "tx:create(('/d'):rep(200), '', options)",
-                       .want = { .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/d") },
-                       .gone = "/d" });
+        (struct seeks){ .fill = "tx:create(('/d'):rep(200), '', options)",
+                        .want = { .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/d") },
+                        .gone = "/d" });
 }
 
 static void work_that_cannot_be_put_off_fails_instead_of_passing_all_deletions(void)
@@ -388,17 +389,17 @@ static void work_that_cannot_be_put_off_fails_instead_of_passing_all_deletions(v
     struct buf out = { 0 };
 
     is_final = true;
-    run(&(struct work){ .body = "return tx:first('/d')",
-                        .seek_us = 1000,
-                        .code = ERR_TOO_LARGE },
-        SLICE_US, &out);
+    run(&(struct seeks){ .body = "return tx:first('/d')",
+                         .seek_us = 1000,
+                         .code = ERR_TOO_LARGE },
+        SEEK_SLICE_US, &out);
     OK(marks_max <= MARKS_MAX);
     run(
-        &(struct work){
+        &(struct seeks){
             .want = copy, .seek_us = 1000, .code = ERR_TOO_LARGE, .gone = "/e" },
-        SLICE_US, &out);
+        SEEK_SLICE_US, &out);
     OK(marks_max <= MARKS_MAX);
-    run(&(struct work){ .body = "return tx:first('/d')", .seek_us = 10 }, SLICE_US,
+    run(&(struct seeks){ .body = "return tx:first('/d')", .seek_us = 10 }, SEEK_SLICE_US,
         &out); /* its one slice is long */
     is_final = false;
     buf_fini(&out);
@@ -424,17 +425,17 @@ static void a_migration_ends_behind_the_deleted_records_of_earlier_ones(void)
                                            "migrations/other" };
 
     for (size_t i = 0; i < sizeof records / sizeof *records; i++) {
-        compare(&(struct work){ .records = records[i],
-                                .want = MIGRATION("tx:create('/new')"),
-                                .gone = "/tidelock/migrations/r",
-                                .made = "/new" });
+        compare(&(struct seeks){ .records = records[i],
+                                 .want = MIGRATION("tx:create('/new')"),
+                                 .gone = "/tidelock/migrations/r",
+                                 .made = "/new" });
     }
 }
 
 /* The second step writes nothing, so the undo searches for its slice. */
 static void a_migration_is_undone_behind_the_deleted_records_of_an_earlier_one(void)
 {
-    compare(&(struct work){
+    compare(&(struct seeks){
         .records = "migrations/r/000000",
         .want = MIGRATION("if e.at == 2 then error('no') end "
                           "if not e.at then tx:create('/new') end return (e.at or 0) + 1"),
@@ -474,7 +475,7 @@ static void find_the_kept_name(void)
 
 static void a_pause_is_not_taken_for_the_end_of_the_records(void)
 {
-    struct work w = { .records = "migrations/q/000000", .records_kept = 1 };
+    struct seeks w = { .records = "migrations/q/000000", .records_kept = 1 };
 
     w.check = find_the_kept_record;
     compare(&w);
@@ -484,16 +485,16 @@ static void a_pause_is_not_taken_for_the_end_of_the_records(void)
 
 static void a_put_finds_the_dependent_recipes_behind_removed_ones(void)
 {
-    compare(&(struct work){ .records = "recipes/gone",
-                            .want = put_of("return { f = function() end }") });
+    compare(&(struct seeks){ .records = "recipes/gone",
+                             .want = put_of("return { f = function() end }") });
 }
 
 static void a_put_forgets_the_schedules_behind_removed_ones(void)
 {
-    compare(&(struct work){ .records = "times/r/gone",
-                            .records_kept = 1,
-                            .want = put_of("return { f = function() end }"),
-                            .gone = "/tidelock/times/r" });
+    compare(&(struct seeks){ .records = "times/r/gone",
+                             .records_kept = 1,
+                             .want = put_of("return { f = function() end }"),
+                             .gone = "/tidelock/times/r" });
 }
 
 static void with_retries(void (*attempt)(struct resolver *r))
@@ -550,7 +551,7 @@ static void count_for_a_put(void)
 
 static void an_owners_recipes_are_counted_behind_removed_ones(void)
 {
-    struct work w = { .records = "owned/@ann/gone", .records_kept = 1 };
+    struct seeks w = { .records = "owned/@ann/gone", .records_kept = 1 };
 
     w.check = count_for_a_timer;
     compare(&w);
@@ -595,14 +596,14 @@ static void loading_triggers_adds_no_fuel_to_an_explained_call(void)
 {
     struct buf out = { 0 };
 
-    run(&(struct work){ .records = "events/gone", .check = explain_on_a_follower },
-        SLICE_US, &out);
+    run(&(struct seeks){ .records = "events/gone", .check = explain_on_a_follower },
+        SEEK_SLICE_US, &out);
     buf_fini(&out);
 }
 
 static void a_new_leader_loads_the_triggers_behind_removed_recipes(void)
 {
-    compare(&(struct work){ .records = "events/gone", .check = load_triggers });
+    compare(&(struct seeks){ .records = "events/gone", .check = load_triggers });
 }
 
 static void restart_behind_ended_sessions(void)
@@ -627,7 +628,7 @@ static void restart_behind_ended_sessions(void)
 
 static void a_new_leader_loads_the_sessions_behind_ended_ones(void)
 {
-    compare(&(struct work){
+    compare(&(struct seeks){
         .fill = "", .clear = "", .check = restart_behind_ended_sessions, .gone = "/held" });
 }
 
@@ -644,7 +645,7 @@ static void a_new_leader_loads_sessions_in_short_steps_if_each_seek_is_slow(void
     struct buf out = { 0 };
 
     run(
-        &(struct work){
+        &(struct seeks){
             .fill = "", .clear = "", .check = restart_with_many_sessions, .seek_us = 200 },
         0, &out);
     OK(slow_us_max > 0 && slow_us_max <= 25000);
@@ -656,12 +657,12 @@ static void a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions(void)
     struct buf out = { 0 };
 
     is_final = true;
-    run(&(struct work){ .records = "history/r/0000000000000000",
-                        .records_kept = SCRIPT_HISTORY_MAX,
-                        .want = put_of("return { f = function() end }"),
-                        .seek_us = 1000,
-                        .code = ERR_TOO_LARGE },
-        SLICE_US, &out);
+    run(&(struct seeks){ .records = "history/r/0000000000000000",
+                         .records_kept = SCRIPT_HISTORY_MAX,
+                         .want = put_of("return { f = function() end }"),
+                         .seek_us = 1000,
+                         .code = ERR_TOO_LARGE },
+        SEEK_SLICE_US, &out);
     OK(marks_max <= MARKS_MAX);
     is_final = false;
     buf_fini(&out);

@@ -1,8 +1,6 @@
 /* The rules for owners that need the resolver's internals, and those that planted bugs
  * break. tests/recipes/owners_test.lua has the others. */
-#include "core/resolver/txn/pacing.h"
 #include "core/resolver/inside.h"
-#include "core/access/user_pace.h"
 #include "tests/lib/recipes/trial_one.h"
 
 #define WRITES_OTHER "function(tx) tx:set('/other', 'changed') end"
@@ -125,84 +123,6 @@ static void a_copy_cannot_store_a_recipe_without_an_owner(void)
     "return { on = { { " BINDING " = '_f' } }, _f = function(tx, event)\n"                 \
     "while tx:fuel() > 800000 do end return (event.at or 0) + 1 end }"
 
-/* The steps of a timer or a migration that never finishes, in half a second. */
-static uint64_t steps_taken(const char *source, bool another_user_is_active)
-{
-    const struct user_usage other = { .link.hash = 1 };
-
-    begin_with_team("allow own pay_* /pay", "return { f = function() end }");
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = 2 } };
-    t.resolver->shares = &shares;
-    t.rounds_max = 1;
-    IS(send_as(pay, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", source)), 0);
-    trial_advance(&t, 1000);
-    if (another_user_is_active) pace_note_active(&shares, &other, t.now.now_ms);
-    const uint64_t before = trial_runs(&t);
-
-    trial_advance(&t, 500);
-    const uint64_t steps = trial_runs(&t) - before;
-
-    t.resolver->shares = NULL;
-    end();
-    return steps;
-}
-
-static void check_that_it_yields(const char *source)
-{
-    const uint64_t alone = steps_taken(source, false), shared = steps_taken(source, true);
-
-    printf("# %d steps alone, %d with another user\n", (int) alone, (int) shared);
-    OK(shared > 0 && 2 * shared < alone);
-}
-
-static void a_teams_timer_yields_to_other_users_but_does_not_starve(void)
-{
-    check_that_it_yields(ENDLESS("every = 1000, run"));
-}
-
-static void a_teams_migration_yields_to_other_users_but_does_not_starve(void)
-{
-    check_that_it_yields(ENDLESS("version = 2, migrate"));
-}
-
-/* The `cancel` functions that run in half a second after a session with 100 calls has closed. */
-static uint64_t cancels_run(bool another_user_is_active)
-{
-    const struct user_usage other = { .link.hash = 1 };
-    struct request wait = { .kind = REQUEST_CALL,
-                            .recipe = BYTES_LIT("pay_a"),
-                            .function = BYTES_LIT("f"),
-                            .args = BYTES_LIT("\xc0") };
-
-    begin_with_team("allow own pay_* /pay",
-                    "return { f = function(tx) return tx:wait('/pay/never') end,"
-                    "cancel = function(tx) while tx:fuel() > 800000 do end end }");
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = 2 } };
-    t.resolver->shares = &shares;
-    const uint64_t own = trial_open_as(&t, 10000, trial_principal(&t, pay));
-
-    for (int i = 0; i < 100; i++) IS(answer(trial_send(&t, own, &wait))->code, 1);
-    t.rounds_max = 1;
-    trial_send(&t, own, &(struct request){ .kind = REQUEST_SESSION_CLOSE });
-    if (another_user_is_active) pace_note_active(&shares, &other, t.now.now_ms);
-    const uint64_t before = trial_runs(&t);
-
-    trial_advance(&t, 500);
-    const uint64_t runs = trial_runs(&t) - before;
-
-    t.resolver->shares = NULL;
-    end();
-    return runs;
-}
-
-static void the_end_of_a_teams_session_yields_to_other_users_but_does_not_starve(void)
-{
-    const uint64_t alone = cancels_run(false), shared = cancels_run(true);
-
-    printf("# %d runs alone, %d with another user\n", (int) alone, (int) shared);
-    OK(shared > 0 && 2 * shared < alone);
-}
-
 static uint64_t open_with_ephemeral(uint64_t by, const char *path)
 {
     const uint64_t opened = trial_open_as(&t, 1000, by);
@@ -211,61 +131,6 @@ static uint64_t open_with_ephemeral(uint64_t by, const char *path)
     create.flags |= TX_EPHEMERAL;
     IS(send_as(opened, create), 0);
     return opened;
-}
-
-/* The triggers that run in half a second after 100 sessions have expired. */
-static uint64_t triggers_run(bool another_user_is_active)
-{
-    const struct user_usage other = { .link.hash = 1 };
-    char path[32];
-
-    begin_with_team("allow own pay_* /pay\nallow read create /pay",
-                    "return { on = { { path = '/pay/*', react = '_f' } },"
-                    "_f = function(tx, event) if event.kind ~= 'delete' then return end\n"
-                    "while tx:fuel() > 800000 do end end }");
-    IS(write_node(WANT_CREATE, "/pay", ""), 0);
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = 2 } };
-    t.resolver->shares = &shares;
-    for (int i = 0; i < 100; i++) {
-        snprintf(path, sizeof path, "/pay/%d", i);
-        trial_vanish(&t, open_with_ephemeral(trial_principal(&t, pay), path));
-    }
-    t.rounds_max = 1;
-    trial_advance(&t, 990);
-    if (another_user_is_active) pace_note_active(&shares, &other, t.now.now_ms);
-    const uint64_t before = trial_runs(&t);
-
-    trial_advance(&t, 500);
-    const uint64_t runs = trial_runs(&t) - before;
-
-    t.resolver->shares = NULL;
-    end();
-    return runs;
-}
-
-static void the_triggers_of_expired_sessions_yield_to_other_users_but_do_not_starve(void)
-{
-    const uint64_t alone = triggers_run(false), shared = triggers_run(true);
-
-    printf("# %d runs alone, %d with another user\n", (int) alone, (int) shared);
-    OK(shared > 0 && 2 * shared < alone);
-}
-
-static void a_teams_expiring_sessions_do_not_starve_its_ending_ones(void)
-{
-    struct user_usage team = { .link.hash = 2 };
-
-    begin_with_team("allow own pay_* /pay", "return { f = function() end }");
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = 50 } };
-    t.resolver->shares = &shares;
-    pace_note_active(&shares, &(struct user_usage){ .link.hash = 1 }, t.resolver->now_ms);
-    const struct paced_work work = pacing_of_ending(t.resolver, &team, ENDING_FIRST);
-
-    pacing_charge(t.resolver, &work, 10 << 20);
-    OK(pacing_pauses_ending(t.resolver, &team, ENDING_FIRST));
-    OK(!pacing_pauses_ending(t.resolver, &team, ENDING_LATER));
-    t.resolver->shares = NULL;
-    end();
 }
 
 static struct node node_at(const char *path)
@@ -359,11 +224,6 @@ int main(void)
     TEST(a_history_that_is_too_large_to_search_keeps_the_owner);
     TEST(a_revocation_applies_although_its_transaction_ran_the_owners_trigger);
     TEST(a_copy_cannot_store_a_recipe_without_an_owner);
-    TEST(a_teams_timer_yields_to_other_users_but_does_not_starve);
-    TEST(the_end_of_a_teams_session_yields_to_other_users_but_does_not_starve);
-    TEST(the_triggers_of_expired_sessions_yield_to_other_users_but_do_not_starve);
-    TEST(a_teams_expiring_sessions_do_not_starve_its_ending_ones);
-    TEST(a_teams_migration_yields_to_other_users_but_does_not_starve);
     TEST(a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions);
     TEST(a_call_without_permission_is_denied_instead_of_held_by_a_migration);
     return tap_done();

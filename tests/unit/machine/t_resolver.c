@@ -370,28 +370,6 @@ static void a_request_behind_a_rejected_one_times_out_and_its_session_can_expire
     end();
 }
 
-static void requests_that_await_a_flush_do_not_delay_the_timeout_of_another_session(void)
-{
-    begin();
-    const uint64_t second = rig_create(&g, id(a, 2), "/y", 0);
-    const uint64_t third = rig_create(&g, id(a, 3), "/z", 0);
-    const uint64_t other = rig_create(&g, id(b, 2), "/b", 0);
-    const uint64_t bytes_max = g.resolver->unflushed_bytes_max;
-
-    g.resolver->unflushed_bytes_max = 0;
-    g.resolver->unflushed_of[UNPACED_REQUESTS] = (struct unflushed){ .round = g.resolver->unflushed_round, .bytes = 1 << 30 };
-    rig_create(&g, id(a, 1), "/x", 0);
-    rig_pass(&g, 3001);
-    rig_settle(&g);
-    IS(code(other), ERR_BUSY);
-    IS(resolver_stats(g.resolver).held, 2);
-    g.resolver->unflushed_bytes_max = bytes_max;
-    rig_pass(&g, 10);
-    rig_settle(&g);
-    OK(code(second) == 0 && code(third) == 0);
-    end();
-}
-
 static void a_gap_that_is_not_filled_is_told_and_may_be_filled_later(void)
 {
     uint64_t second;
@@ -671,28 +649,6 @@ static void a_next_leader_goes_on_where_the_end_of_a_giant_stands(void)
     end();
 }
 
-static void the_end_of_a_giant_waits_for_replicas_that_are_behind(void)
-{
-    char path[16];
-
-    begin();
-    for (uint64_t i = 1; i <= 2 * CLOSE_NODES_MAX; i++) {
-        snprintf(path, sizeof path, "/%06u", (unsigned) i);
-        rig_create(&g, id(a, i), path, TX_EPHEMERAL);
-    }
-    rig_close(&g, a);
-    rig_pass(&g, 10);
-    OK(rig_take(&g));
-    rig_pass(&g, 10);
-    OK(!rig_take(&g)); /* its step is not applied */
-    while (machine_slot(&g.machine) < g.taken) rig_apply(&g);
-    rig_pass(&g, 10);
-    OK(!rig_take(&g)); /* ... and was late */
-    rig_pass(&g, 10);
-    OK(rig_take(&g));
-    end();
-}
-
 /* Its locks would linger if it had expired. */
 static void a_close_stands_under_the_next_leader(void)
 {
@@ -751,7 +707,6 @@ int main(void)
     TEST(every_arrival_of_a_held_request_is_answered);
     TEST(a_seq_too_far_ahead_is_busy_and_told_what_is_missing);
     TEST(a_request_behind_a_rejected_one_times_out_and_its_session_can_expire);
-    TEST(requests_that_await_a_flush_do_not_delay_the_timeout_of_another_session);
     TEST(a_gap_that_is_not_filled_is_told_and_may_be_filled_later);
     TEST(a_passed_seq_lets_the_next_go_on_and_is_still_free);
     TEST(expiry_takes_all_ephemerals_in_one_transaction);
@@ -763,7 +718,6 @@ int main(void)
     TEST(requests_renew_their_session);
     TEST(a_session_too_large_for_one_batch_ends_in_parts);
     TEST(a_next_leader_goes_on_where_the_end_of_a_giant_stands);
-    TEST(the_end_of_a_giant_waits_for_replicas_that_are_behind);
     TEST(a_close_stands_under_the_next_leader);
     return tap_done();
 }

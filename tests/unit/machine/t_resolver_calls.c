@@ -388,44 +388,6 @@ static void woken_calls_run_in_the_order_in_which_they_began_to_wait(void)
     end();
 }
 
-static void run_with_large_value(struct scripts *s, const struct script_call *call,
-                                 struct tx *tx, struct script_result *out)
-{
-    rig_run_script(s, call, tx, out);
-    for (int i = 0; i < 1200000; i++) buf_put_u8(&out->value, 1);
-}
-
-static void a_large_repeated_result_ends_the_turn(void)
-{
-    begin();
-    g.scripts.run = run_with_large_value;
-    const uint64_t first = rig_call(&g, id(a, 1), "lock.acquire", "/l");
-
-    rig_settle(&g);
-    resolver_turn(g.resolver);
-    const uint64_t again = rig_call(&g, id(a, 1), "lock.acquire", "/l");
-
-    OK(resolver_is_tired(g.resolver));
-    rig_settle(&g);
-    OK(told_same(first, again));
-    end();
-}
-
-static void scripts_that_had_their_share_wait_for_the_next_turn(void)
-{
-    begin();
-    OK(resolver_room(g.resolver));
-    uint64_t tag = rig_call(&g, id(a, 1), "any.dear", "x");
-    OK(resolver_is_tired(g.resolver));
-    OK(rig_take(&g));
-    OK(!resolver_room(g.resolver)); /* an empty batch is not yet a new turn */
-    resolver_turn(g.resolver);
-    OK(resolver_room(g.resolver));
-    rig_settle(&g);
-    IS(code(tag), 0);
-    end();
-}
-
 static void guards_are_checked_at_every_run(void)
 {
     struct buf wants = { 0 };
@@ -530,8 +492,6 @@ int main(void)
     TEST(cancel_and_grant_compete_for_one_result);
     TEST(a_clean_up_that_fails_still_ends_the_call);
     TEST(woken_calls_run_in_the_order_in_which_they_began_to_wait);
-    TEST(a_large_repeated_result_ends_the_turn);
-    TEST(scripts_that_had_their_share_wait_for_the_next_turn);
     TEST(guards_are_checked_at_every_run);
     TEST(the_end_of_a_reign_leaves_nothing_and_the_next_goes_on);
     TEST(a_new_reign_gives_every_session_its_full_timeout);

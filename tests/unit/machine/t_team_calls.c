@@ -1,6 +1,5 @@
 /* A user's calls that wait in another team's recipe cannot use up what its other calls need. */
 #include "core/resolver/calls/account.h"
-#include "core/resolver/txn/pacing.h"
 #include "tests/lib/recipes/trial_mirror.h"
 #include "tests/lib/recipes/trial_teams.h"
 
@@ -147,74 +146,6 @@ static void a_user_who_holds_little_can_wait_when_others_have_filled_the_cluster
     end();
 }
 
-static bool call_awaits_cleanup(const char *recipe)
-{
-    struct buf request = { 0 };
-
-    request_encode(&request, &(struct request){ .kind = REQUEST_CALL,
-                                                .recipe = bytes_str(recipe),
-                                                .function = BYTES_LIT("f"),
-                                                .args = BYTES_LIT("\xc0") });
-    const bool waits =
-        pacing_of_held(t.resolver, usage_of("shop"), buf_bytes(&request)).awaits_cleanup;
-
-    buf_fini(&request);
-    return waits;
-}
-
-static void another_teams_deferred_cancel_holds_a_retry_but_no_lock(void)
-{
-    begin_with_recipe("f = function(tx) " AWAIT_GO
-                      "tx:fail('no') end, cancel = function(tx) " COUNT_RUN "end");
-    IS(park("pay_a", 3), 3);
-    lease_mirror("/pay/runs");
-    create("/pay/go", "");
-    recalls_finish(t.resolver, t.now.now_ms + 2000);
-    OK(call_awaits_cleanup("pay_a"));
-    OK(!call_awaits_cleanup("lock") && !call_awaits_cleanup("shop_a"));
-    trial_advance(&t, 100);
-    IS(children_at("/pay/runs"), 3);
-    OK(!call_awaits_cleanup("pay_a"));
-    end();
-}
-
-static int try_call(const char *recipe)
-{
-    const struct trial_session *s = (const struct trial_session *) t.sessions.ptr;
-    struct buf request = { 0 };
-
-    while (s->id != shop) s++;
-    request_encode(&request, &(struct request){ .kind = REQUEST_CALL,
-                                                .by = s->by,
-                                                .recipe = bytes_str(recipe),
-                                                .function = BYTES_LIT("f"),
-                                                .args = BYTES_LIT("\xc0") });
-    const int code = resolver_try(
-        t.resolver,
-        &(struct resolver_request){ .origin = 1, .request = buf_bytes(&request) }, t.now);
-
-    buf_fini(&request);
-    return code;
-}
-
-/* ERR_RESTING would pause all of the user's connections. */
-static void such_a_retry_holds_only_its_connection_until_the_last_cancel(void)
-{
-    begin_with_recipe("f = function(tx) " AWAIT_GO
-                      "tx:fail('no') end, cancel = function(tx) " COUNT_RUN "end");
-    IS(park("pay_a", 2), 2);
-    lease_mirror("/pay/runs");
-    create("/pay/go", "");
-    recalls_finish(t.resolver, t.now.now_ms + 2000);
-    (void) resolver_prefetch_subtree(t.resolver); /* reports the end of the recall */
-    IS(try_call("pay_a"), ERR_PENDING);
-    cleanups_run_first_of_users(t.resolver);
-    OK(!resolver_prefetch_subtree(t.resolver));
-    cleanups_run_first_of_users(t.resolver);
-    OK(resolver_prefetch_subtree(t.resolver));
-    end();
-}
-
 #define ON_LEAVING(body)                                                                   \
     "on = { { path = '/pay/*/queue/*', react = '_left' } }, cancel = function() "          \
     "error('no') end,"                                                                     \
@@ -247,45 +178,8 @@ static void a_failed_cancel_removes_a_limited_number_of_entries(void)
     end();
 }
 
-static struct work_clock work_clock;
 static void (*run_script)(struct scripts *, const struct script_call *, struct tx *,
                           struct script_result *);
-static uint64_t cancels, cancel_turn, trigger_turn;
-
-static void cancel_slowly(struct scripts *s, const struct script_call *call, struct tx *tx,
-                          struct script_result *out)
-{
-    if (call->cancel) work_clock.cpu_ms += TURN_CPU_MS_MAX;
-    cancels += call->cancel;
-    *(call->cancel ? &cancel_turn : &trigger_turn) = t.resolver->turn;
-    run_script(s, call, tx, out);
-}
-
-static void those_triggers_wait_for_the_turn_after_a_slow_cancel(void)
-{
-    static struct quarantine quarantine = { .clock = &work_clock };
-
-    for (int how = 0; how < 3; how++) {
-        begin_with_recipe(ON_LEAVING(COUNT_RUN) ENTER_AND_FAIL);
-        const size_t call = start_call(shop, "pay_a", "f");
-
-        t.resolver->quarantine = &quarantine;
-        run_script = t.resolver->scripts->run;
-        t.resolver->scripts->run = cancel_slowly;
-        cancels = 0;
-        if (how == 0) trial_time_out(&t, call);
-        else if (how == 1) create("/pay/go", "");
-        else trial_end(&t, shop);
-        trial_advance(&t, 100);
-        (void) resolver_prefetch_subtree(t.resolver);
-        trial_advance(&t, 100);
-        STR(outcome(call), how == 0 ? "timeout" : how == 1 ? "refused" : "session_expired");
-        IS(children_at("/pay/runs"), 1);
-        IS(cancels, 1);
-        OK(trigger_turn > cancel_turn);
-        end();
-    }
-}
 
 #define TAKE_LOCK                                                                          \
     "tx:create('/pay/q/queue/holder', '', { ephemeral = true, parents = true }) "
@@ -323,53 +217,6 @@ static void a_forged_note_deletes_no_lock_of_the_caller(void)
        0);
     IS(write_node(WANT_SET, ACCESS_USERS "/shop", "allow outer,pay_a /pay"), 0);
     end_with_the_lock_after_a_timeout("outer");
-}
-
-static uint32_t elapsed_at_trigger_ms;
-
-static void cancel_quickly(struct scripts *s, const struct script_call *call, struct tx *tx,
-                           struct script_result *out)
-{
-    if (call->cancel) work_clock.cpu_ms += 10;
-    else
-        elapsed_at_trigger_ms =
-            work_clock.cpu_ms - t.resolver->quarantine->current->began_cpu_ms;
-    run_script(s, call, tx, out);
-}
-
-static void a_quick_cancel_shares_its_deadline_with_those_triggers(void)
-{
-    static struct quarantine quarantine = { .clock = &work_clock };
-
-    begin_with_recipe(ON_LEAVING(COUNT_RUN) ENTER_AND_FAIL);
-    const size_t call = start_call(shop, "pay_a", "f");
-
-    t.resolver->quarantine = &quarantine;
-    run_script = t.resolver->scripts->run;
-    t.resolver->scripts->run = cancel_quickly;
-    trial_time_out(&t, call);
-    IS(elapsed_at_trigger_ms, 10);
-    end();
-}
-
-static void spend_a_budget(struct scripts *s, const struct script_call *call, struct tx *tx,
-                           struct script_result *out)
-{
-    run_script(s, call, tx, out);
-    out->fuel = SCRIPT_FUEL_MAX;
-}
-
-static void a_cancel_and_those_triggers_share_four_budgets(void)
-{
-    begin_with_recipe(ON_LEAVING(COUNT_RUN) "f = function(tx) for i = 1, 10 do "
-                                            "tx:enter('/pay/' .. i) end " AWAIT_GO "end");
-    const size_t call = start_call(shop, "pay_a", "f");
-
-    run_script = t.resolver->scripts->run;
-    t.resolver->scripts->run = spend_a_budget;
-    trial_time_out(&t, call);
-    IS(children_at("/pay/runs"), 3);
-    end();
 }
 
 enum { WIDE_CALLS = 300 };
@@ -466,14 +313,9 @@ int main(void)
     TEST(an_overwritten_note_deletes_no_other_node);
     TEST(but_the_calls_still_count_against_their_user);
     TEST(a_user_who_holds_little_can_wait_when_others_have_filled_the_cluster);
-    TEST(another_teams_deferred_cancel_holds_a_retry_but_no_lock);
-    TEST(such_a_retry_holds_only_its_connection_until_the_last_cancel);
     TEST(the_entry_of_a_failed_cancel_fires_triggers_that_cannot_keep_it);
     TEST(a_failed_cancel_removes_a_limited_number_of_entries);
-    TEST(those_triggers_wait_for_the_turn_after_a_slow_cancel);
     TEST(a_forged_note_deletes_no_lock_of_the_caller);
-    TEST(a_quick_cancel_shares_its_deadline_with_those_triggers);
-    TEST(a_cancel_and_those_triggers_share_four_budgets);
     TEST(calls_with_many_paths_wake_in_steps_and_each_runs_once);
     TEST(a_call_with_few_paths_does_not_wait_behind_those);
     TEST(an_explanation_lists_the_woken_calls_in_their_order);

@@ -3,7 +3,6 @@
 #include "core/machine/later_share.h"
 #include "core/resolver/inside.h"
 #include "core/resolver/timer_failures.h"
-#include "core/resolver/txn/full_growth.h"
 #include "core/tree/quota.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_teams.h"
@@ -64,7 +63,7 @@ static void set_limit(enum limit limit, bool on)
         (struct tx_limits){ on && limit == TREE_NODES, on && limit == TREE_BYTES };
     resolver_full(t.resolver, on && limit == FULL_DISK);
     /* The built-in recipes must not depend on this budget. */
-    if (t.resolver->full) t.resolver->unpaid_full.reserve_bytes = FULL_RESERVE_BYTES_MAX;
+    if (t.resolver->full) t.resolver->reserve_bytes = FULL_RESERVE_BYTES_MAX;
 }
 
 static const struct finishing {
@@ -236,7 +235,7 @@ static size_t start_built_in(uint64_t as, const char *recipe, const char *functi
 
 #define PATH_ARGUMENT(path) BYTES_LIT("\x81\xa4path\xa6" path)
 
-static void only_the_triggers_of_a_built_in_call_that_frees_nodes_may_exceed_a_limit(void)
+static void only_the_triggers_of_a_call_that_frees_nodes_may_exceed_a_limit(void)
 {
     static const char audit[] =
         "return { on = { { path = '/app/*/holder', react = '_f' }, { path = "
@@ -261,7 +260,8 @@ static void only_the_triggers_of_a_built_in_call_that_frees_nodes_may_exceed_a_l
         const size_t waiter = start_built_in(trial_open(&t, 10000), "lock", "acquire",
                                              PATH_ARGUMENT("/app/x"));
 
-        IS(run_at_limit(limit, "c('lock.release', kept())"), rejected);
+        IS(run_at_limit(limit, "c('lock.release', kept())"),
+           limit == FULL_DISK ? rejected : 0);
         set_limit(limit, true);
         IS(answer(start_built_in(session, "counter", "add", PATH_ARGUMENT("/app/c")))->code,
            rejected);
@@ -441,35 +441,6 @@ static void the_successor_of_a_built_in_recipes_timer_counts_against_the_same_us
     end();
 }
 
-static void on_a_full_disk_health_timeouts_count_against_the_user_who_set_them(void)
-{
-    begin();
-    const uint64_t teams[] = { open_team("pay"), open_team("shop") };
-
-    for (size_t i = 0; i < 2; i++) {
-        char name[16];
-
-        snprintf(name, sizeof name, "%s_a", i == 0 ? "pay" : "shop");
-        put_as(teams[i], name,
-               formatted("return { f = function(tx) tx:call('registry.join', "
-                         "{ path = '/groups/%d', id = 'a', health_timeout = 1000 }) end }",
-                         (int) i));
-        IS(answer(start_call(teams[i], name, "f"))->code, 0);
-    }
-    resolver_full(t.resolver, true);
-    t.resolver->full_tree_bytes = FULL_OVERDRAFT_BYTES_MAX;
-    user_ledger_entry(&t.resolver->usage, BYTES_LIT("pay"))->full =
-        (struct full_account){ .tree_bytes = FULL_OVERDRAFT_BYTES_MAX,
-                               .reserve_bytes = FULL_RESERVE_BYTES_MAX };
-    trial_advance(&t, 1500);
-    STR(data("/groups/0/members/a"), "up ");
-    STR(data("/groups/1/members/a"), "down ");
-    resolver_full(t.resolver, false);
-    trial_advance(&t, 3000);
-    STR(data("/groups/0/members/a"), "down ");
-    end();
-}
-
 static void an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user(void)
 {
     enum { GROUPS = 10 };
@@ -489,30 +460,6 @@ static void an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user(
 }
 
 /* --- ephemeral nodes from before the upgrade --- */
-
-static void a_recipe_may_delete_its_callers_node_that_an_older_leader_created(void)
-{
-    begin();
-    const uint64_t pay = open_team("pay"), shop = open_team("shop");
-
-    put_as(pay, "pay_a", "return { f = function(tx) tx:delete('/pay/node') end }");
-    IS(write_node(WANT_SET, ACCESS_USERS "/shop", "allow pay_a create /pay"), 0);
-    for (int is_old = 1; is_old >= 0; is_old--) {
-        struct request q = { .kind = REQUEST_WRITE, .single = true, .wants_count = 1 };
-        struct want w = want(WANT_CREATE, "/pay/node", "");
-        struct buf wants = { 0 };
-
-        w.flags |= TX_EPHEMERAL;
-        want_encode(&wants, &w);
-        q.wants = buf_bytes(&wants);
-        t.resolver->level.number -= (uint32_t) is_old; /* it then records nothing */
-        IS(answer(trial_send(&t, shop, &q))->code, 0);
-        t.resolver->level.number += (uint32_t) is_old;
-        IS(answer(start_call(shop, "pay_a", "f"))->code, is_old ? 0 : ERR_NOT_PERMITTED);
-        buf_fini(&wants);
-    }
-    end();
-}
 
 static void a_recipe_replaces_only_small_values_on_a_full_disk(void)
 {
@@ -547,7 +494,7 @@ static void nested_calls_share_the_budget_for_trades(void)
                   "two = function(tx) tx:call('r.trade', 3) tx:call('r.trade', 5) end }"),
        0);
     resolver_full(t.resolver, true);
-    t.resolver->unpaid_full.reserve_bytes = FULL_RESERVE_BYTES_MAX - 1200;
+    t.resolver->reserve_bytes = FULL_RESERVE_BYTES_MAX - 1200;
     IS(answer(start_call(session, "m", "one"))->code, 0);
     IS(answer(start_call(session, "m", "two"))->code, ERR_DISK_FULL);
     end();
@@ -580,7 +527,7 @@ int main(void)
     TEST(every_built_in_recipe_finishes_its_work_at_every_limit);
     TEST(new_work_is_rejected_at_every_limit);
     TEST(any_recipe_can_finish_work_at_a_quota_but_not_on_a_full_disk);
-    TEST(only_the_triggers_of_a_built_in_call_that_frees_nodes_may_exceed_a_limit);
+    TEST(only_the_triggers_of_a_call_that_frees_nodes_may_exceed_a_limit);
     TEST(a_worker_waits_for_items_at_a_quota);
     TEST(edits_by_hand_cannot_grow_a_queue_beyond_the_ceiling);
     TEST(every_quota_above_a_deep_path_is_counted);
@@ -589,9 +536,7 @@ int main(void)
     TEST(the_timers_of_a_built_in_recipe_count_against_the_caller);
     TEST(a_failing_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(the_successor_of_a_built_in_recipes_timer_counts_against_the_same_user);
-    TEST(on_a_full_disk_health_timeouts_count_against_the_user_who_set_them);
     TEST(an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user);
-    TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
     TEST(a_recipe_replaces_only_small_values_on_a_full_disk);
     TEST(nested_calls_share_the_budget_for_trades);
     TEST(a_team_cannot_store_recipe_nodes_without_a_source);

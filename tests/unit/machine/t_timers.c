@@ -144,11 +144,11 @@ static void a_new_leader_continues_a_run_at_its_cursor(void)
     t.rounds_max = 1;
     next_minute();
     IS(children("/steps"), 1);
-    OK(resolver_stats(t.resolver).timers_backlog);
+    OK(resolver_has_work(t.resolver));
     for (int i = 0; i < 8; i++) trial_new_leader(&t);
     IS(children("/steps"), 6);
     STR(failing(), "");
-    OK(!resolver_stats(t.resolver).timers_backlog);
+    OK(!resolver_has_work(t.resolver));
     end();
 }
 
@@ -169,7 +169,7 @@ static void busy_timers_wait_until_their_changes_are_applied(void)
         resolver_turn(t.resolver);
         resolver_tick(t.resolver, t.now);
     }
-    OK(t.resolver->zxid > zxid && (t.resolver->zxid - zxid) * NODES <= 6000);
+    OK(t.resolver->zxid > zxid && (t.resolver->zxid - zxid) < TICKS);
     for (int i = 0; i < 40; i++) trial_advance(&t, 1);
     OK(children("/") >= 30 * NODES);
     end();

@@ -3,7 +3,6 @@
  * Method: tests/lib/replica/replica_rig.h, advanced one millisecond at a time. A server gets a
  * tick only when it reports that one is due. */
 #include "core/replica/next_tick.h"
-#include "core/server/loop/pulse.h"
 #include "tests/lib/replica/replica_one.h"
 
 enum { SERVERS = 3 };
@@ -65,54 +64,6 @@ static void a_silent_leader_is_missed_in_time(void)
     end();
 }
 
-static uint64_t rig_now_us(void)
-{
-    return t->now_ms * 1000;
-}
-
-static void beat(void *ctx)
-{
-    replica_heartbeat(ctx, trio_now(t));
-}
-
-/* Server 1 gets no tick, and spends a millisecond on each of many clients. */
-static bool keeps_leading_while_busy(void (*on_pulse)(void *ctx))
-{
-    begin_calmly();
-    pass(1000);
-    struct pulse pulse = { .now_us = rig_now_us,
-                           .beat = on_pulse,
-                           .ctx = trio_replica(t, 1) };
-    const struct ballot reign = trio_status(t, 1).ballot;
-
-    for (unsigned i = 0; i < 5 * ELECTION_MAX_MS; i++) {
-        ticked_ms[1] = t->now_ms + 1;
-        pass_a_ms();
-        pulse_check(&pulse);
-    }
-    const bool leads =
-        trio_status(t, 1).serving && ballot_cmp(trio_status(t, 2).ballot, reign) == 0;
-
-    end();
-    return leads;
-}
-
-static void heartbeats_do_not_wait_for_the_end_of_client_work(void)
-{
-    OK(keeps_leading_while_busy(beat));
-    OK(!keeps_leading_while_busy(NULL));
-}
-
-static void a_busy_follower_does_not_miss_its_leader_between_ticks(void)
-{
-    begin_calmly();
-    pass(1000);
-    t->now_ms += 2 * ELECTION_MAX_MS;
-    beat(trio_replica(t, 2));
-    IS(trio_status(t, 2).leader, 1);
-    end();
-}
-
 static void who_waits_has_every_tick(void)
 {
     begin_calmly();
@@ -168,8 +119,7 @@ static void overdue_expiries_do_not_wait_for_the_next_regular_tick(void)
     pass(1);
     IS(trio_marks(t, 1), NODES);
     for (int ms = 0; ms < 2 * TTL_MS && trio_marks(t, 1) == NODES; ms++) pass(1);
-    OK(trio_marks(t, 1) > NODES / 2);
-    pass(2 * TICK_MS);
+    pass(TICK_MS / 2);
     IS(trio_marks(t, 1), 0);
     OK(replica_tick_within_ms(trio_replica(t, 1)) >= TICK_MS);
     buf_fini(&wants);
@@ -205,8 +155,6 @@ int main(void)
 {
     TEST(calm_servers_tick_as_often_as_something_is_due);
     TEST(a_silent_leader_is_missed_in_time);
-    TEST(heartbeats_do_not_wait_for_the_end_of_client_work);
-    TEST(a_busy_follower_does_not_miss_its_leader_between_ticks);
     TEST(who_waits_has_every_tick);
     TEST(who_lacks_a_slot_has_every_tick);
     TEST(overdue_expiries_do_not_wait_for_the_next_regular_tick);

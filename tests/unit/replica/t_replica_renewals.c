@@ -268,6 +268,14 @@ static void the_renewal_of_a_session_that_never_was_fails(void)
     end();
 }
 
+/* Resolves the expiries that are due, and proposes nothing. */
+static void expire_after(uint64_t ms)
+{
+    trio_tick(t, 1, ms);
+    resolver_run(replica_resolver(trio_replica(t, 1)),
+                 (struct resolver_time){ trio_now(t).now_ms, trio_now(t).wall_ms }, false);
+}
+
 /* The expiry stands in the open batch: the turn proposes it before it begins the round. */
 static void a_renewal_after_an_expiry_in_the_open_batch_waits_for_it(void)
 {
@@ -280,7 +288,7 @@ static void a_renewal_after_an_expiry_in_the_open_batch_waits_for_it(void)
     trio_pass(t, 990);
     forwarded = trio_read(t, 3, session);
     trio_turn(t, 3);
-    trio_tick(t, 1, TICK_MS);
+    expire_after(TICK_MS);
     own = trio_read(t, 1, session);
     OK(trio_deliver(t, 3, 1, FRAME_READ_ASK));
     trio_settle(t);
@@ -326,7 +334,7 @@ static void a_renewal_begins_no_round_while_the_expiry_has_no_slot(void)
         trio_mark(t, 1);
         trio_settle(t);
     }
-    trio_tick(t, 1, 50); /* a full window allows one tick */
+    expire_after(50);
     trio_settle(t);
     hold_all(HEARTBEAT_OK);
     early = trio_read(t, 1, 0);

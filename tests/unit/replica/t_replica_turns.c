@@ -4,20 +4,19 @@
  * Method: tests/lib/replica/replica_rig.h, with script costs that the test sets. */
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
-#include "core/server/loop/flow.h"
 #include "core/tree/tx_meter.h"
 #include "tests/lib/replica/replica_one.h"
 
-static void dear_calls_share_out_turns(void)
+static void expensive_calls_end_the_iteration(void)
 {
     begin(1);
-    t->fuel = TURN_FUEL_MAX;
+    t->fuel = STAGE_US * FUEL_OF_A_US;
     for (int i = 0; i < 10; i++) trio_call(t, 1, 0, 0, "/");
     const uint64_t runs = t->runs;
     trio_turn(t, 1);
     IS(t->runs, runs + 1);
     OK(replica_again(trio_replica(t, 1)));
-    t->fuel = TURN_FUEL_MAX / 4;
+    t->fuel = STAGE_US * FUEL_OF_A_US / 4;
     trio_turn(t, 1);
     IS(t->runs, runs + 5);
     end();
@@ -29,7 +28,7 @@ static void run_and_wake_the_other(struct scripts *s, const struct script_call *
     (void) s;
     IS(tx_set(tx, call->args, BYTES_LIT(""), -1), 0);
     out->outcome = SCRIPT_WAIT;
-    out->fuel = TURN_FUEL_MAX / 10;
+    out->fuel = STAGE_US * FUEL_OF_A_US / 10;
     t->runs++;
 }
 
@@ -100,7 +99,7 @@ enum { BUSY_KEY = 7, OTHER_KEY = 8 };
 
 static uint64_t call_as(uint64_t key, uint32_t server)
 {
-    t->flow = flow_of_user(key << (FAIR_USER_SHIFT + 1), 1);
+    t->flow = flow_of((2 * key + 1) << FLOW_USER_SHIFT, 1);
     return trio_submit(t, server,
                        &(struct request){ .kind = REQUEST_CALL,
                                           .by = key,
@@ -108,8 +107,6 @@ static uint64_t call_as(uint64_t key, uint32_t server)
                                           .function = BYTES_LIT("wait"),
                                           .args = BYTES_LIT("/") });
 }
-
-static struct user_shares shares;
 
 static void begin_with_users(void)
 {
@@ -122,8 +119,7 @@ static void begin_with_users(void)
     trio_write(t, 1, ACCESS_USERS "/other", BYTES_LIT("allow read,create /"));
     trio_write(t, 1, ACCESS_KEYS "/7", BYTES_LIT("user busy"));
     trio_write(t, 1, ACCESS_KEYS "/8", BYTES_LIT("user other"));
-    shares = (struct user_shares){ 0 };
-    replica_resolver(trio_replica(t, 1))->shares = &shares;
+    t->shares = (struct user_shares){ 0 };
     replica_resolver(trio_replica(t, 1))->permissions.mode = ACCESS_CLOSED;
 }
 
@@ -131,7 +127,7 @@ static void begin_with_users(void)
 static uint64_t begin_with_paused_call(void)
 {
     begin_with_users();
-    shares.max[SHARE_WORK] = USER_WORK_PERCENT;
+    t->shares.max[SHARE_WORK] = USER_WORK_PERCENT;
     call_as(OTHER_KEY, 2);
     trio_settle(t);
     t->fuel = SCRIPT_FUEL_MAX;
@@ -191,8 +187,8 @@ static void pile_up_expensive_requests(void)
     begin(3);
     trio_write(t, 1, "/marks", bytes_of(data, sizeof data));
     t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
-    for (int i = 0; i < CHILDREN_AT_ONCE + 10; i++) trio_mark(t, 1);
-    for (int i = 0; i < 20; i++) trio_turn(t, 1);
+    for (int i = 0; i < 2 * CHILDREN_AT_ONCE; i++) trio_mark(t, 1);
+    for (int i = 0; i < 100; i++) trio_turn(t, 1);
 }
 
 static void expensive_requests_wait_until_earlier_ones_are_applied(void)
@@ -200,11 +196,12 @@ static void expensive_requests_wait_until_earlier_ones_are_applied(void)
     pile_up_expensive_requests();
     const struct replica *leader = trio_replica(t, 1);
 
-    IS(leader->resolver->zxid - leader->machine.zxid, CHILDREN_AT_ONCE);
+    OK(leader->resolver->zxid - leader->machine.zxid <=
+       CHILDREN_AT_ONCE + WRITE_BALANCE_BYTES / PARENT_BYTES);
     OK(!replica_again(leader));
     t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
     trio_settle(t);
-    IS(trio_marks(t, 1), CHILDREN_AT_ONCE + 10);
+    IS(trio_marks(t, 1), 2 * CHILDREN_AT_ONCE);
     end();
 }
 
@@ -230,7 +227,7 @@ static void so_do_small_transactions_that_together_change_many_nodes(void)
     for (int i = 0; i < 50; i++) trio_turn(t, 1);
     const struct replica *leader = trio_replica(t, 1);
 
-    OK((leader->resolver->zxid - leader->machine.zxid) * NODES < 15000);
+    OK((leader->resolver->zxid - leader->machine.zxid) < REQUESTS * 2 / 3);
     t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
     trio_settle(t);
     IS(trio_marks(t, 1), REQUESTS * NODES);
@@ -313,10 +310,10 @@ static void all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_nee
 static void a_former_leader_no_longer_waits_for_its_expensive_requests(void)
 {
     pile_up_expensive_requests();
-    OK(resolver_awaits_apply(trio_replica(t, 1)->resolver));
+    OK(backlog_size(&trio_replica(t, 1)->resolver->unapplied) >= UNAPPLIED_COST_MAX);
     t->cut = node_bit(1);
     trio_pass(t, 2000);
-    OK(!resolver_awaits_apply(trio_replica(t, 1)->resolver));
+    IS(backlog_size(&trio_replica(t, 1)->resolver->unapplied), 0);
     end();
 }
 
@@ -326,7 +323,7 @@ static uint64_t create_child_as(uint64_t key, const char *path)
     struct buf wants = { 0 };
 
     want_encode(&wants, &w);
-    t->flow = flow_of_user(key << (FAIR_USER_SHIFT + 1), 1);
+    t->flow = flow_of((2 * key + 1) << FLOW_USER_SHIFT, 1);
     const uint64_t tag = trio_submit(t, 1,
                                      &(struct request){ .kind = REQUEST_WRITE,
                                                         .by = key,
@@ -351,8 +348,14 @@ static void who_changes_large_nodes_waits_for_the_flush_and_others_do_not(void)
     r->permissions.mode = ACCESS_CLOSED;
     r->unflushed_bytes_max = PARENT_BYTES;
     IS(code(create_child_as(BUSY_KEY, "/large/1")), 0);
-    IS(code(create_child_as(BUSY_KEY, "/large/2")), 0);
-    const uint64_t paused = create_child_as(BUSY_KEY, "/large/3");
+    uint64_t paused = create_child_as(BUSY_KEY, "/large/2");
+
+    for (int i = 0; i < WRITE_BALANCE_BYTES / PARENT_BYTES && count(paused) == 1; i++) {
+        char path[32];
+
+        snprintf(path, sizeof path, "/large/more-%d", i);
+        paused = create_child_as(BUSY_KEY, path);
+    }
 
     IS(code(create_child_as(OTHER_KEY, "/small")), 0);
     trio_pass(t, 500);
@@ -405,26 +408,6 @@ static void turn_and_congest(void)
     links_are_congested = false;
     trio_turn(t, 1);
     links_are_congested = true;
-}
-
-/* Each tick that reaches the resolver runs one of the woken calls. */
-static void congested_links_get_one_tick_for_each_turn_in_which_requests_could_go(void)
-{
-    begin_with_free_links();
-    const uint64_t session = trio_open(t, 1, 10000);
-
-    for (uint64_t seq = 1; seq <= 20; seq++) trio_call(t, 1, session, seq, "/x");
-    trio_settle(t);
-    t->fuel = TURN_FUEL_MAX;
-    trio_create(t, 1, "/x");
-    for (int i = 0; i < 3; i++) {
-        turn_and_congest();
-        const uint64_t runs = t->runs;
-
-        trio_pass(t, 5 * TICK_MS);
-        IS(t->runs - runs, 1);
-    }
-    end();
 }
 
 static void submit_want(const struct want *w)
@@ -589,7 +572,7 @@ int main(void)
     TEST(a_server_indexes_the_quotas_before_its_first_request);
     TEST(all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
-    TEST(dear_calls_share_out_turns);
+    TEST(expensive_calls_end_the_iteration);
     TEST(calls_that_wake_each_other_share_the_turns_with_a_burst_of_requests);
     TEST(sessions_end_in_time_while_calls_use_up_every_turn);
     TEST(a_call_that_waits_for_the_leaders_disk_holds_up_its_own_client_alone);
@@ -597,7 +580,6 @@ int main(void)
     TEST(a_paused_request_goes_to_the_next_leader);
     TEST(a_leader_that_stops_drops_its_paused_requests);
     TEST(a_leader_whose_log_is_far_behind_takes_no_requests);
-    TEST(congested_links_get_one_tick_for_each_turn_in_which_requests_could_go);
     TEST(nodes_expire_while_requests_congest_the_links_before_every_tick);
     TEST(a_request_gets_a_slot_while_woken_calls_keep_the_window_full);
     return tap_done();

@@ -1,7 +1,6 @@
 /* How a server identifies a connection or a request for the admin page, and what it then logs.
  *
  * Method: fake_service.h. This file also replaces the admission of clients and the audit log. */
-#include "core/replica/fair.h"
 #include "core/server/admin/http_conn.h"
 #include "core/server/admin/login.h"
 #include "core/server/clients/admission.h"

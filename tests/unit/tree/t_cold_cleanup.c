@@ -194,7 +194,7 @@ static void a_request_that_arrived_out_of_order_gives_way_and_stays_in_order(voi
     end();
 }
 
-static void the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it(void)
+static void the_cancel_of_a_failed_call_gives_way_and_its_error_waits(void)
 {
     begin(COUNTS "return { cancel = count, f = function(tx) "
                  "if tx:exists('/bell') then return tx:wait() end error('no') end }");
@@ -204,12 +204,13 @@ static void the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it(vo
     rig_chill(&rig, READ_US);
     write_one(
         &(struct want){ .kind = WANT_DELETE, .path = BYTES_LIT("/bell"), .version = -1 });
-    IS(rig_answer(&rig, tag)->code, ERR_SCRIPT_FAILED);
+    OK(!exists("/counted1000"));
     for (int i = 0; i < TRIES_MAX && !exists("/counted1000"); i++) {
-        OK(!resolver_room(rig.resolver));
+        IS(rig.answers[tag].count, 0);
         step();
     }
     expect_count();
+    IS(rig_answer(&rig, tag)->code, ERR_SCRIPT_FAILED);
     end();
 }
 
@@ -233,22 +234,6 @@ static void a_resent_request_does_not_time_out_behind_its_slow_copy(void)
     step();
     IS(rig_answer(&rig, first_copy)->code, 0);
     IS(rig_answer(&rig, resent)->code, 0);
-    end();
-}
-
-static void a_cancel_that_all_requests_await_ends_soon_although_no_read_is_cached(void)
-{
-    begin("return { f = function(tx) if tx:exists('/bell') then return tx:wait() end "
-          "error('no') end, "
-          "cancel = function(tx) for i = 1, 1000 do tx:exists('/' .. tx:now() .. '-' .. i) "
-          "end "
-          "tx:create('/cancelled') end }");
-    call();
-    rig_chill(&rig, READ_US);
-    write_one(
-        &(struct want){ .kind = WANT_DELETE, .path = BYTES_LIT("/bell"), .version = -1 });
-    for (int i = 0; i < 10; i++) step();
-    OK(exists("/cancelled"));
     end();
 }
 
@@ -363,11 +348,10 @@ int main(void)
 {
     TEST(the_records_of_a_long_migration_are_deleted_in_steps);
     TEST(a_resent_request_does_not_time_out_behind_its_slow_copy);
-    TEST(a_cancel_that_all_requests_await_ends_soon_although_no_read_is_cached);
     TEST(a_deferred_trigger_of_another_recipe_gives_way);
     TEST(a_deferred_cancel_of_another_recipe_gives_way);
     TEST(a_request_that_arrived_out_of_order_gives_way_and_stays_in_order);
-    TEST(the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it);
+    TEST(the_cancel_of_a_failed_call_gives_way_and_its_error_waits);
     TEST(a_trigger_that_a_migration_has_deferred_gives_way);
     TEST(a_cancel_that_a_migration_has_deferred_gives_way);
     TEST(emptied_containers_are_deleted_in_steps);

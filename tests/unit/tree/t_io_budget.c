@@ -379,39 +379,6 @@ static void a_migration_that_yields_and_then_fails_is_undone(void)
     end();
 }
 
-static bool overtakes_after(uint64_t ms)
-{
-    rig.resolver->now_ms = rig.now.now_ms += ms;
-    nodes_overtake(rig.resolver);
-    return resolver_has_batch(rig.resolver);
-}
-
-/* The disk is slow for only some keys, so the nodes of earlier rounds expire as usual. */
-static void a_slow_search_that_finds_no_due_node_is_not_repeated_at_once(void)
-{
-    const struct want expiring = { .kind = WANT_CREATE_AS,
-                                   .path = BYTES_LIT("/tree/t"),
-                                   .ttl_ms = 50 };
-    bool was_slow = false;
-
-    begin(AT_AN_END);
-    for (int i = 0; i < TRIES_MAX && !was_slow; i++) {
-        rig_chill(&rig, 0);
-        while (exists("/tree/t")) step();
-        write_one(&expiring);
-        rig_chill(&rig, 5000);
-        const uint64_t reads = rig.disk.far.reads;
-
-        OK(!overtakes_after(0));
-        was_slow = rig.disk.far.reads > reads;
-    }
-    rig_chill(&rig, 0);
-    OK(was_slow && !overtakes_after(60));
-    OK(overtakes_after(400));
-    rig_settle(&rig);
-    end();
-}
-
 int main(void)
 {
     TEST(a_call_that_gives_way_leaves_what_it_would_have_left_at_once);
@@ -432,6 +399,5 @@ int main(void)
     TEST(a_call_may_delete_more_trees_than_are_surveyed_at_a_time);
     TEST(a_migration_that_yields_changes_each_node_once);
     TEST(a_migration_that_yields_and_then_fails_is_undone);
-    TEST(a_slow_search_that_finds_no_due_node_is_not_repeated_at_once);
     return tap_done();
 }
