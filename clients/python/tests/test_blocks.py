@@ -262,16 +262,8 @@ def test_a_follower_sees_a_member_that_was_changed_without_the_recipe(client, pa
         assert follower.next(20)[0].data == "new"
 
 
-@pytest.mark.parametrize("style", ["arguments", "object", "discarding"])
-def test_close_in_a_signal_handler_keeps_the_lock_of_the_block(client, other, path, style):
-    def discarding(number, frame):
-        del number, frame
-        client.close()
-
-    handlers = {"arguments": functools.partial(lambda *_: client.close()),
-                "object": functools.partial(lambda number, frame: client.close()),
-                "discarding": discarding}
-    previous = signal.signal(signal.SIGUSR1, handlers[style])
+def test_close_in_a_signal_handler_keeps_the_lock_of_the_block(client, other, path):
+    previous = signal.signal(signal.SIGUSR1, lambda *_: client.close())
     try:
         with pytest.raises(tidelock.LockLost), client.mutex(path) as lock:
             began = time.monotonic()

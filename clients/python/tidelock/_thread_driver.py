@@ -26,7 +26,6 @@ from ._core.timers import clock
 from ._fork import Inheritable
 from ._log import log_later
 from ._operations import Operation
-from ._signals import in_signal_handler
 from ._sockets import open_socket, survey
 from ._tls import as_rejection
 from .cancel import active_scopes
@@ -102,9 +101,9 @@ class ThreadDriver(Inheritable):
     def close(self) -> None:
         """The waits are bounded, because the caller may have interrupted any other code."""
         callers, caller = self.engine.shutdown.callers, threading.get_ident()
-        if any(block.owner == caller and not block.hold.ended_with
-               for block in list(self.engine.grants.blocks)) and in_signal_handler():
-            self.post(self.engine.close, Close())  # the block continues after the handler
+        if any(block.owner == caller and not block.hold.ended_with and not block.is_abandoned
+               for block in list(self.engine.grants.blocks)):
+            self.post(self.engine.close, Close())  # the caller's own block has yet to return
             return
         callers.append(caller)
         try:
