@@ -556,8 +556,9 @@ class Run(Context):
         def succeeds(*command: Any) -> bool:
             return not self.ask(*command)[0]
 
-        if all(self.language != "c" and grant.kind in self.bodies
-               for grant in self.model.expired_grants()):
+        is_c = self.language == "c"  # it sees no block, and no leader's task
+        if not (is_c and "loop" in self.bodies) and all(
+                not is_c and grant.kind in self.bodies for grant in self.model.expired_grants()):
             self.eventually(lambda: succeeds("set", self.path, b"", None, None), 6,
                             "the client did not recover")
             return
