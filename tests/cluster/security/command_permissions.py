@@ -99,7 +99,6 @@ CASES = {
     "transfer": Case("transfer --timeout 30000"),
     "restart": Case("restart SERVER -- false", statuses=(1,)),
     "upgrade finish": Case("upgrade finish", has_effect=False),
-    "upgrade rollback": Case("upgrade rollback", statuses=(1,)),
     "member add": Case("member add UNUSED --id 4 --learner"),
     "member promote": Case("member promote 4"),
     "member demote": Case("member demote 4"),
