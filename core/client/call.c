@@ -51,6 +51,7 @@ void call_reads(struct client_call *call)
     case TL_READS_STRONG:
         break;
     case TL_READS_ANY:
+        call->request.is_local = true;
         pack_cstr(call_option(call, "consistency"), "any");
         break;
     case TL_READS_SESSION:

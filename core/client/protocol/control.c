@@ -173,6 +173,7 @@ void stage_session(struct client_core *c, uint64_t now_ms)
     } else if (c->session == 0) {
         control_open(c, now_ms);
     } else {
+        requests_flush(c, now_ms); /* the local reads */
         control_attach(c, now_ms, CONTROL_ATTACH, c->session, buf_bytes(&c->secret));
     }
 }

@@ -181,6 +181,7 @@ struct client_request {
     struct bytes params, options;
     uint32_t args_count, options_count;
     bool write; /* takes a seq of the session */
+    bool is_local; /* a read at consistency "any", which need not wait for the session */
     bool reports_opening; /* it fails, instead of waiting, if a server refuses the next session */
     enum client_rejected on_rejected;
     uint64_t limit_ms;

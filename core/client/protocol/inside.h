@@ -127,7 +127,7 @@ struct kept_request {
     enum method method;
     uint32_t sends;     /* on all connections */
     uint32_t args_count, options_count;
-    bool write, reports_opening;
+    bool write, is_local, reports_opening;
     bool sent;          /* on this connection, and not answered there */
     bool withdrawn;     /* a waiting call whose caller has gone */
     enum client_rejected on_rejected;

@@ -174,9 +174,16 @@ static bool holds_reads(const struct client_core *c)
     return c->timeout_ms == 0 && !list_empty(&c->writes);
 }
 
+/* Attaching a session needs a quorum, which a local read must not wait for. */
+static bool stage_allows(const struct client_core *c, const struct kept_request *r)
+{
+    return c->stage == CLIENT_READY ||
+           (c->stage == CLIENT_SESSION && r->is_local && c->opened && list_empty(&c->writes));
+}
+
 static bool may_send(const struct client_core *c, uint64_t now_ms, const struct kept_request *r)
 {
-    if (c->stage != CLIENT_READY || r->sent || r->verdict != 0) return false;
+    if (!stage_allows(c, r) || r->sent || r->verdict != 0) return false;
     if (!is_of_session(c, r)) return now_ms >= r->retry_ms && !holds_reads(c);
     return c->session != 0 && c->writes_retry_ms == NEVER;
 }
@@ -257,6 +264,7 @@ static struct kept_request *request_new(uint64_t now_ms, const struct client_req
     CHECK(wanted->options.len <= UINT32_MAX);
     *r = (struct kept_request){ .method = wanted->method,
                            .write = wanted->write,
+                           .is_local = wanted->is_local,
                            .reports_opening = wanted->reports_opening,
                            .on_rejected = wanted->on_rejected,
                            .due_ms = limit_at(now_ms, wanted->limit_ms),

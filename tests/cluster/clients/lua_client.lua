@@ -585,7 +585,7 @@ rule("reads_of_any_need_no_majority", function()
   raises("reads", tidelock.connect, { reads = "fast" })
   local c <close> = assert(tidelock.connect { reads = "any" })
   local strong <close> = assert(tidelock.connect { timeout_ms = 500 })
-  assert(strong:create("/t/any", "there", { parents = true })) -- a write would give `c` a session
+  assert(c:create("/t/any", "there", { parents = true }))
   do -- the server that will be left has it, once it has answered a strong read
     local left <close> = assert(tidelock.connect {
       servers = os.getenv("TIDELOCK_SERVERS"):match("[^,]+$") })
