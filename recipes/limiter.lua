@@ -23,8 +23,7 @@ limiter.about = { _declarations = 1, _doc = "A rate limiter that all clients sha
 
 local TOKEN <const> = 1000 -- a token in the parts in which it is counted
 local LATE_MS <const> = 50 -- that a waiting call runs after its time
-local TRANSIENT <const> = { transient = true }
-local TRANSIENT_MS_MIN <const> = 30000 -- that a transient node stays after its last use
+local TTL_MS_MIN <const> = 60000
 local TTL_MS_MAX <const> = 366 * 24 * 3600000 -- a slower bucket stays
 local NUMBER_MAX <const> = 1000000000 -- so that no product below is too large
 
@@ -77,15 +76,13 @@ local function time_for(parts, rate, per)
   return math.max(1, math.ceil(1.0 * parts * per / (rate * TOKEN)))
 end
 
--- R4. A transient node is cheaper to update than one with a TTL, but may go sooner. A user's node stays.
+-- R4. Each write restarts the TTL. A TTL cannot be changed, so a lower rate needs a new node.
 local function write(tx, path, text, fill_ms)
-  local is_brief <const> = fill_ms <= TRANSIENT_MS_MIN
-  local stat <const> = not is_brief and tx:stat(path)
-  if stat and stat.ttl > 0 and stat.ttl < fill_ms and stat.numChildren == 0 then tx:delete(path) end -- a new rate
-  if tx:exists(path) then return tx:set(path, text, is_brief and TRANSIENT or nil) end
-  local is_ever_full <const> = fill_ms <= TTL_MS_MAX
-  tx:create(path, text, { parents = true, transient = is_ever_full,
-                          ttl = not is_brief and is_ever_full and math.tointeger(fill_ms) or nil })
+  local stat <const> = fill_ms > TTL_MS_MIN and tx:stat(path)
+  if stat and stat.ttl > 0 and stat.ttl < fill_ms and stat.numChildren == 0 then tx:delete(path) end
+  if tx:exists(path) then return tx:set(path, text) end
+  local expires <const> = fill_ms <= TTL_MS_MAX
+  tx:create(path, text, { parents = true, transient = expires, ttl = expires and math.max(fill_ms, TTL_MS_MIN) or nil })
 end
 
 limiter.about.take = {

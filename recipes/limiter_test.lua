@@ -166,9 +166,9 @@ explore("no more tokens are given than have flowed in", {
 })
 
 test("a bucket is deleted when unused, but not before it is full again", function(t)
-  for _, per in ipairs { 30000, 3600000 } do
+  for _, per in ipairs { 7000, 30000, 3600000 } do
     local args <const> = { path = "/users/ann", rate = 1, per = per }
-    for _ = 1, 4 do
+    for _ = 1, 10 do
       t:ok(t:call("limiter.take", args).allowed)
       t:advance(per - 100)
       t:ok(not t:call("limiter.take", args).allowed)
@@ -188,5 +188,5 @@ test("a bucket whose rate is lowered keeps its state, and a user's node stays", 
     t:ok(not t:call("limiter.take", { path = path, rate = 2, per = 3600000 }).allowed, path)
   end
   t:advance(4000000)
-  t:ok(t:exists("/mine") and not t:exists("/slow"))
+  t:ok(t:exists("/mine") and not t:exists("/brief") and not t:exists("/slow"))
 end)

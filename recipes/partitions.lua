@@ -184,6 +184,7 @@ function partitions.acquire(tx, args)
   return grant
 end
 
+-- The call timed out or was withdrawn before it was granted: leave the queue.
 function partitions.cancel(tx, args)
   if args.partition then tx:leave(args.path .. "/" .. args.partition) end
 end
