@@ -24,16 +24,6 @@ void queries_fini(struct queries *q)
     buf_fini(&q->message);
 }
 
-void queries_turn(struct queries *q)
-{
-    q->fuel = q->cpu_ms = 0;
-}
-
-bool queries_are_tired(const struct queries *q)
-{
-    return q->fuel >= TURN_FUEL_MAX || q->cpu_ms >= TURN_CPU_MS_MAX;
-}
-
 static void refuse(struct queries *q, struct result *result, int code, struct bytes detail)
 {
     buf_clear(&q->message);
@@ -88,7 +78,6 @@ static void run_script(struct queries *q, const struct query *query)
     if (query->view != NULL) q->tx.over.below = query->view;
     call_auth_run(q->scripts, &q->permissions, &call, &q->tx, &q->out);
     q->tx.over.below = &m->applied->view;
-    q->fuel += q->out.fuel + q->work * FUEL_OF_WORK + io_budget_cost_us(&q->io_budget) * FUEL_OF_A_US;
     CHECK(q->tx.ops_count == 0 && q->tx.over.count == 0); /* Q1 */
     if (who != NULL && who->denied != 0 && !who->only_notes) script_result_deny(&q->out, who);
 }

@@ -27,7 +27,7 @@ struct query {
     struct kv_view *view;          /* a pin's (core/tree/pins.h); NULL: the applied state */
 };
 
-struct queries {             /* work space, and what this turn has spent */
+struct queries {             /* work space */
     struct scripts *scripts; /* borrowed; NULL: every query is refused */
     struct machine *machine; /* borrowed */
     struct io_budget io_budget; /* of the run at hand */
@@ -35,12 +35,8 @@ struct queries {             /* work space, and what this turn has spent */
     struct tx tx;
     struct script_result out;
     struct buf message;
-    uint64_t fuel;
-    uint64_t cpu_ms; /* the caller adds it, for the costs that fuel misses */
     uint64_t work; /* of the run at hand, such as compiling: tx.work */
 };
-
-enum { FUEL_OF_WORK = 20 * FUEL_OF_A_US };
 
 void queries_init(struct queries *q, struct scripts *scripts, struct machine *machine,
                   uint64_t seed);
@@ -53,11 +49,5 @@ struct permission_request *queries_ask(struct queries *q, uint64_t by, struct by
  * the newest that the query could see; borrowed until the next run. False: it gave way to
  * others, has no result, and is to be run again in a later turn. */
 bool queries_run(struct queries *q, const struct query *query, struct result *result);
-
-/* A turn of the driver's loop begins. Queries share a budget of fuel a turn, so that many
- * of them keep no server from its heartbeats: one that is tired runs no more before the
- * next turn. This is the driver's duty; queries_run() does not refuse. */
-void queries_turn(struct queries *q);
-bool queries_are_tired(const struct queries *q);
 
 #endif

@@ -281,7 +281,7 @@ const struct roster *replica_roster(const struct replica *r);
 uint64_t replica_member_chosen(const struct replica *r, uint32_t id);
 struct machine *replica_machine(struct replica *r);
 /* Runs functions on the applied state, as a read may look at it: one that must be strong
- * only once io.ready has released it. queries_turn() is the driver's duty. */
+ * only once io.ready has released it. */
 struct queries *replica_queries(struct replica *r);
 /* Only to look into it: core/resolver/inspect.h. */
 struct resolver *replica_resolver(struct replica *r);

@@ -353,7 +353,6 @@ void trial_time_out(struct trial *t, size_t call)
 void trial_query(struct trial *t, const struct query *query, struct result *result)
 {
     tell_time(t);
-    queries_turn(&t->queries);
     queries_run(&t->queries, query, result);
 }
 

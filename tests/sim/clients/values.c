@@ -42,7 +42,6 @@ uint64_t values_query(struct server *n, const char *path)
     buf_put_u8(&args, (uint8_t) (0xa0 | strlen(path)));
     buf_put_bytes_raw(&args, bytes_str(path));
     query.args = buf_bytes(&args);
-    queries_turn(queries);
     while (!queries_run(queries, &query, &r)) query.tries++;
     buf_fini(&args);
     if (r.code != 0) {

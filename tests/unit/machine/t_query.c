@@ -89,26 +89,6 @@ static void it_sees_the_applied_state_and_nothing_that_is_only_resolved(void)
     end();
 }
 
-static void compiling_counts_toward_the_iteration(void)
-{
-    struct buf source = { 0 };
-
-    begin();
-    put("return 1");
-    buf_put_text(&source, "return { f = function() return 2 end } --");
-    while (source.len < 200000) buf_put_u8(&source, '-');
-    buf_put_u8(&source, 0);
-    rig_set(&rig, (struct rig_id){ 0 }, "/tidelock/recipes/r", (const char *) source.ptr);
-    rig_settle(&rig);
-    STR(ask(&twins), "2");
-    OK(queries_are_tired(&twins));
-    queries_turn(&twins);
-    STR(ask(&twins), "2");
-    OK(!queries_are_tired(&twins));
-    buf_fini(&source);
-    end();
-}
-
 static void a_recipe_that_is_only_resolved_is_not_run_yet(void)
 {
     begin();
@@ -233,35 +213,15 @@ static void what_is_not_there_is_refused_by_name(void)
     end();
 }
 
-static void a_runaway_ends_at_its_budget_and_tires_the_turn(void)
+static void a_runaway_ends_at_its_budget(void)
 {
     begin();
     put("return 1");
     STR(ask(&queries), "1");
-    OK(!queries_are_tired(&queries));
     put("while true do end");
     OK(strstr(ask(&queries), "over_budget: fuel: the call exceeded its instruction budget") != NULL);
-    OK(queries_are_tired(&queries));
-    OK(!queries_are_tired(&twins));
-    queries_turn(&queries);
-    OK(!queries_are_tired(&queries));
     put("return 2");
     STR(ask(&queries), "2");
-    end();
-}
-
-static void cheap_ones_add_up(void)
-{
-    int runs = 0;
-
-    begin();
-    put("local n = 0 for i = 1, 20000 do n = n + i end return n");
-    queries_turn(&queries);
-    while (!queries_are_tired(&queries) && runs < 1000) {
-        ask(&queries);
-        runs++;
-    }
-    OK(runs > 2 && runs < 100);
     end();
 }
 
@@ -279,7 +239,6 @@ static void a_value_over_the_limit_is_refused(void)
 int main(void)
 {
     TEST(it_sees_the_applied_state_and_nothing_that_is_only_resolved);
-    TEST(compiling_counts_toward_the_iteration);
     TEST(a_recipe_that_is_only_resolved_is_not_run_yet);
     TEST(it_runs_on_a_follower_too);
     TEST(every_attempt_to_write_or_to_wait_fails_and_changes_nothing);
@@ -288,8 +247,7 @@ int main(void)
     TEST(it_has_no_session_and_the_newest_applied_zxid_and_time);
     TEST(a_refusal_brings_its_details);
     TEST(what_is_not_there_is_refused_by_name);
-    TEST(a_runaway_ends_at_its_budget_and_tires_the_turn);
-    TEST(cheap_ones_add_up);
+    TEST(a_runaway_ends_at_its_budget);
     TEST(a_value_over_the_limit_is_refused);
     buf_fini(&args);
     return tap_done();

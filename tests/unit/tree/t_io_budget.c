@@ -306,7 +306,7 @@ static void a_query_and_an_explanation_give_way(void)
     queries_init(&queries, host_scripts(host), &rig.machine, 1);
     rig_chill(&rig, IO_BUDGET_US);
     while (!queries_run(&queries, &q, &result)) q.tries++;
-    OK(q.tries > 1 && queries_are_tired(&queries));
+    OK(q.tries > 1);
     OK(bytes_equal(result.value, BYTES_LIT("\x28")));
     rig_chill(&rig, IO_BUDGET_US);
     q.tries = 0;

@@ -91,7 +91,6 @@ bool inspect_explain(struct buf *out, const struct job *j)
     struct explained e = { 0 };
 
     const bool done = resolver_explain(driver_resolver(s->driver), &query, &e);
-    driver_queries(s->driver)->fuel += e.fuel + e.work * FUEL_OF_WORK;
     if (!done) {
         explained_fini(&e);
         return false;
