@@ -104,6 +104,18 @@ test("a queue recovers after its notes were deleted", function(t)
   t:equal(t:children("/pay/l/queue"), {})
 end)
 
+test("a cancelled call leaves its queue without a cancel function, even if its note was deleted", function(t)
+  local ann <const> = t:session()
+  ann:call("declared.acquire", LOCK)
+  for _, deletes_note in ipairs { false, true } do
+    local call <const> = ann:start("declared.acquire", LOCK)
+    if deletes_note then t:delete("/pay/l/calls/" .. t:children("/pay/l/calls")[1]) end
+    t:equal(#t:children("/pay/l/queue"), 1)
+    call:cancel()
+    t:equal(t:children("/pay/l/queue"), {})
+  end
+end)
+
 test("a claimed path is refused to other recipes, until it is unused", function(t)
   local ann <const> = t:session()
   local grant <const> = ann:call("declared.acquire", LOCK)

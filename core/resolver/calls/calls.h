@@ -41,7 +41,7 @@ struct parked_call {
     bool has_few_paths;     /* valid while it has watches */
     bool has_record;        /* call_records.h */
     bool knows_queues;      /* `queue_notes` is complete: queue_entries.h */
-    struct buf queue_notes; /* paths, each as buf_put_bytes() */
+    struct buf queue_notes; /* its notes and entries: queue_entries.c */
     int withdrawn;          /* its result, once its cleanup has had its turn; or 0 */
     size_t result_bytes;    /* of the result for which it awaits room; or 0 */
     struct buf sources;     /* as in struct script_call */

@@ -11,7 +11,7 @@ enum {
     SEARCH_NODES_MAX = 10000,
     SEARCH_US_MAX = 30000,
     DELETIONS_MAX = 512,    /* leaves room for the writes of triggers */
-    NOTES_BYTES_MAX = 4096, /* of one call; beyond that, a search finds them */
+    NOTES_BYTES_MAX = 8192, /* of one call; beyond that, a search finds them */
 };
 
 /* No permissions apply here, and a recipe can write a note that names any node of its caller.
@@ -21,23 +21,53 @@ static bool have_one_origin(const struct node *a, const struct node *b)
     return a->owner == b->owner && a->czxid == b->czxid && a->created == b->created;
 }
 
-/* Deletes DIRECTORY/calls/ID, and the entry in DIRECTORY/queue that it names. */
-static int leave_queue(struct tx *t, struct bytes note)
+/* A call's nodes in one queue. A list of these has three values for each. */
+struct queued {
+    struct bytes note;  /* DIRECTORY/calls/ID */
+    struct bytes entry; /* in DIRECTORY/queue; empty if it is unknown */
+    uint64_t czxid;     /* of the entry */
+};
+
+/* Appends the note with the entry that it names now, because a user may delete the note later. */
+static void put_queued(struct buf *list, struct kv_view *v, struct bytes note)
 {
     struct buf queue = { 0 }, entry = { 0 };
-    struct node n, named;
-    int code = 0;
+    struct node n, named = { 0 };
 
     path_join(&queue, path_parent(path_parent(note)), BYTES_LIT("queue"));
-    if (tx_read(t, note, &n) && path_check(n.data) == 0 && !path_is_root(n.data) &&
+    if (node_find(v, note, &n) && path_check(n.data) == 0 && !path_is_root(n.data) &&
         bytes_equal(path_parent(n.data), buf_bytes(&queue))) {
         buf_put_bytes_raw(&entry, n.data);
-        if (tx_read(t, buf_bytes(&entry), &named) && have_one_origin(&n, &named))
-            code = tx_delete(t, buf_bytes(&entry), -1);
-        if (code == 0) code = tx_delete(t, note, -1);
+        if (!node_find(v, buf_bytes(&entry), &named) || !have_one_origin(&n, &named))
+            buf_clear(&entry);
+        buf_put_bytes(list, note);
+        buf_put_bytes(list, buf_bytes(&entry));
+        buf_put_uint(list, named.czxid);
     }
     buf_fini(&queue);
     buf_fini(&entry);
+}
+
+static struct queued read_queued(struct reader *list)
+{
+    struct queued q;
+
+    q.note = read_bytes(list, SIZE_MAX);
+    q.entry = read_bytes(list, SIZE_MAX);
+    q.czxid = read_uint(list);
+    return q;
+}
+
+static int leave_queue(struct tx *t, uint64_t session, struct queued q)
+{
+    struct node n;
+    int code = 0;
+
+    if (q.entry.len > 0 && node_find(&t->over.view, q.entry, &n) && n.owner == session &&
+        n.czxid == q.czxid)
+        code = tx_delete(t, q.entry, -1);
+    if (code == 0 && node_find(&t->over.view, q.note, &n) && n.owner == session)
+        code = tx_delete(t, q.note, -1);
     return code;
 }
 
@@ -62,7 +92,7 @@ void call_note_queues(struct resolver *r, struct parked_call *c)
         const struct op op = event_op_at(&r->tx.ops, &at);
 
         if (op.kind == OP_CREATE && ends_with(op.path, buf_bytes(&suffix)))
-            buf_put_bytes(&c->queue_notes, op.path);
+            put_queued(&c->queue_notes, &r->tx.over.view, op.path);
     }
     buf_fini(&suffix);
     c->knows_queues = c->queue_notes.len <= NOTES_BYTES_MAX;
@@ -86,7 +116,7 @@ static void search_notes(struct resolver *r, const struct asker *a, struct buf *
         if (step == KV_NONE) break;
         from = buf_bytes(&keys[i % 2]);
         if (step == KV_FOUND && ends_with(node_owner_key_path(from), buf_bytes(&suffix)))
-            buf_put_bytes(notes, node_owner_key_path(from));
+            put_queued(notes, v, node_owner_key_path(from));
     }
     buf_fini(&prefix);
     buf_fini(&suffix);
@@ -97,16 +127,12 @@ static void search_notes(struct resolver *r, const struct asker *a, struct buf *
 static void leave_all(struct tx *t, uint64_t session, struct bytes notes)
 {
     const uint32_t ops_before = t->ops_count;
-    struct node n;
 
     t->session = 0; /* as events_follow() requires */
     t->ops_max = UINT32_MAX;
     for (struct reader left = reader_of(notes);
          reader_left(&left) > 0 && t->ops_count - ops_before < DELETIONS_MAX;) {
-        const struct bytes note = read_bytes(&left, SIZE_MAX);
-
-        if (!node_find(&t->over.view, note, &n) || n.owner != session) continue;
-        if (leave_queue(t, note) != 0) break;
+        if (leave_queue(t, session, read_queued(&left)) != 0) break;
     }
 }
 

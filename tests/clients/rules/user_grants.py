@@ -47,8 +47,6 @@ function gate.undeclared(tx, args)
            token = tx.zxid }
 end
 
-function gate.cancel(tx, args) tx:leave(args.path) end
-
 return gate
 """
 FUNCTIONS = ("enter", "enter_both")
