@@ -24,7 +24,6 @@ os.environ["TIDELOCK_TLS"] = os.path.join(folder, "ca.pem")
 cluster = Cluster(1, "--tls", os.path.join(folder, "server.pem"), "--access", "closed",
                   "--zookeeper", "127.0.0.1:0")
 root = Connection("unix:" + os.path.join(cluster.dir, "node-1", "admin.sock"))
-root.call("upgrade", 2)
 context = ssl.create_default_context(cafile=os.environ["TIDELOCK_TLS"])
 context.check_hostname = False
 for path in "/apps", "/apps/web", "/apps/web/secret", "/hidden":

@@ -76,7 +76,6 @@ def transactions_beyond_the_budget_of_an_iteration_are_logged_later() -> None:
 @rule
 def who_asked_is_named() -> None:
     with Connection("unix:" + data(1) + "/admin.sock") as root:
-        root.call("upgrade", 2)
         root.call("create", "/by-root", b"")
 
     def users() -> Set[str]:

@@ -171,7 +171,6 @@ def a_closed_server_lets_root_in_and_strangers_do_nothing() -> None:
     socket_of_root = "unix:" + os.path.join(closed.dir, "node-1", "admin.sock")
     with Named(closed.addresses[0]) as stranger, Connection(socket_of_root) as root:
         same(refusal(stranger, "create", "/a", b""), "not_permitted")
-        root.call("upgrade", 2)
         ann = root.call("user.add", "ann", admin=True)["key"]
         web = root.call("user.add", "web")["key"]
         root.call("create", "/a", b"")

@@ -22,7 +22,6 @@ os.environ["TIDELOCK_TLS"] = os.path.join(folder, "ca.pem")
 cluster = Cluster(1, "--tls", os.path.join(folder, "server.pem"), "--access", "closed")
 SOCKET = "unix:" + os.path.join(cluster.dir, "node-1", "admin.sock")
 root = Connection(SOCKET)
-root.call("upgrade", 2)
 for path, data in (("/apps", b""), ("/apps/web", b"1"), ("/apps/web/colour", b"blue"),
                    ("/locks", b""), ("/apps/web/secrets", b"x"), ("/apps/web/secrets/key", b"y"),
                    ("/hidden", b"z")):

@@ -190,8 +190,7 @@ static void a_refusal_brings_its_details(void)
     put("tx:fail('no', 7)");
     STR(ask(&queries), "refused: no");
     IS(result.code, ERR_REFUSED);
-    IS(result.value.len, 1);
-    IS(result.value.ptr[0], 7);
+    OK(bytes_equal(result.value, BYTES_LIT("\x81\xa7" "details\x07")));
     end();
 }
 
