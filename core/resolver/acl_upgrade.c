@@ -101,6 +101,8 @@ bool resolver_migrate(struct resolver *r, struct resolver_time time)
         enter(u, ACL_UPGRADE_VISITING);
     }
     set_time(r, time);
-    step(r, u);
+    /* Nobody calls again once the last record is gone, so the pass ends with it. */
+    do step(r, u);
+    while (u->phase == ACL_UPGRADE_DELETING && !legacy_acls_remain(&r->pending.view));
     return true;
 }
