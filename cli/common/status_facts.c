@@ -32,9 +32,11 @@ void status_facts_read(const msgpack_object *status, struct server_facts *s)
         .timers_failing = (uint32_t) field_uint(status, "timers_failing"),
         .background_skipped = (uint32_t) field_uint(status, "background_skipped"),
         .background_suspended = field_is_true(status, "background_suspended"),
+        .boot_faults = (uint32_t) field_uint(status, "boot_faults"),
     };
     for (struct items each = field_items(status, "failing_timers"); items_next(&each);)
         server_facts_name_timer(s, field_bytes(each.item, "function"),
                                 field_bytes(each.item, "error"));
     field_copy(s->archive_error, sizeof s->archive_error, status, "archive_error");
+    field_copy(s->start_error, sizeof s->start_error, status, "start_error");
 }

@@ -11,6 +11,7 @@
 #include "core/rpc/rpc.h"
 #include "core/server/admin/metrics.h"
 #include "core/offline/check_config.h"
+#include "core/server/setup/boot_check.h"
 #include "core/server/setup/version.h"
 #include "core/offline/recover.h"
 #include "core/offline/restore.h"
@@ -219,7 +220,9 @@ static int serve(int argc, char **argv)
     if (code != 0) {
         fprintf(stderr, "tidelockd: %s\n", why);
     } else {
+        boot_check_start(config, argc, argv);
         status = server_run(config);
+        boot_check_stop();
     }
     free(config);
     return status;

@@ -26,7 +26,7 @@ void check_fault_tolerance(struct findings *f, int voters, int tolerates)
     } else if (voters < 3) {
         findings_add(
             f, FINDING_WARN, "quorum",
-            "grow the cluster to three or five servers with tidelockd --join "
+            "grow the cluster to three or five servers with `tidelock deploy add` "
             "(" MANUAL "operations/membership.md)",
             "a cluster with only %d voting server%s cannot tolerate a server failure",
             voters, voters == 1 ? "" : "s");
@@ -178,8 +178,40 @@ static void check_background_work(struct findings *f, const struct server_facts 
     }
 }
 
+static void check_boot(struct findings *f, const struct server_facts *s)
+{
+    static const struct {
+        enum boot_fault fault;
+        const char *what, *to_do;
+    } all[] = {
+        { BOOT_SERVER_DISABLED, "does not start when its host boots",
+          "run `systemctl enable tidelockd` on that host" },
+        { BOOT_TIMER_DISABLED, "takes no backups after its host boots",
+          "run `systemctl enable --now tidelock-backup.timer` on that host" },
+        { BOOT_CONFIG_CHANGED,
+          "runs with other settings than those in its configuration file",
+          "run `tidelock restart` on that host, or undo the change" },
+        { BOOT_INSTALL_UNFINISHED, "has an unfinished installation",
+          "install that host's bundle again" },
+    };
+
+    if (s->start_error[0] != '\0') {
+        findings_add(f, FINDING_BAD, "boot",
+                     "correct the file, and do not restart the server until `tidelockd "
+                     "--check-config` succeeds on that host",
+                     "server %" PRIu32 " could not start again: %s", s->node,
+                     s->start_error);
+    }
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        if ((s->boot_faults & all[i].fault) == 0) continue;
+        findings_add(f, FINDING_WARN, "boot", all[i].to_do, "server %" PRIu32 " %s",
+                     s->node, all[i].what);
+    }
+}
+
 void check_server(struct findings *f, const struct server_facts *s)
 {
+    check_boot(f, s);
     check_disk(f, s);
     check_background_work(f, s);
     if (s->quarantined > 0) {

@@ -10,8 +10,8 @@
 #include "core/health/facts.h"
 #include "core/health/findings.h"
 
-/* Where the packages install the manual. */
-#define MANUAL "/usr/share/doc/tidelock/docs/"
+/* The manual's directory below share/doc/tidelock, whose prefix depends on the installation. */
+#define MANUAL "docs/"
 
 enum {
     CHECK_SLOW_DISK_US = 20000,
@@ -41,7 +41,7 @@ void check_no_leader(struct findings *f);
 void check_enforcement(struct findings *f, const struct cluster_facts *c);
 /* The same, servers that are open to the network, and certificates that expire soon. */
 void check_security(struct findings *f, const struct cluster_facts *c);
-/* The disk, clock and quarantine of one server. Adds only problems. */
+/* The disk, clock, quarantine and next start of one server. Adds only problems. */
 void check_server(struct findings *f, const struct server_facts *s);
 /* check_security(), check_server() of each server, backups, archives and timers. */
 void check_cluster(struct findings *f, const struct cluster_facts *c);

@@ -46,14 +46,19 @@ void server_facts_put(struct buf *out, const struct server_facts *s)
 #undef PUT
     buf_put_bytes(out, bytes_str(s->archive_error));
     buf_put_bytes(out, bytes_str(s->timer_names));
+    const bool boots = s->boot_faults == 0 && s->start_error[0] == '\0';
+
     if (s->background_skipped == 0 && !s->background_suspended && s->backup_period_s == 0 &&
-        s->backup_failures == 0) {
+        s->backup_failures == 0 && boots) {
         return;
     }
     buf_put_uint(out, s->background_skipped);
     buf_put_uint(out, s->background_suspended);
     buf_put_uint(out, s->backup_period_s);
     buf_put_uint(out, s->backup_failures);
+    if (boots) return;
+    buf_put_uint(out, s->boot_faults);
+    buf_put_bytes(out, bytes_str(s->start_error));
 }
 
 static void read_text(struct reader *r, char out[FACTS_TEXT_MAX])
@@ -63,7 +68,7 @@ static void read_text(struct reader *r, char out[FACTS_TEXT_MAX])
     if (text.len > 0) memcpy(out, text.ptr, text.len);
 }
 
-/* These fields are optional, and release 0.3.0 never sends them. */
+/* These fields are optional, and omitted if they are zero. */
 static void read_optional(struct reader *r, struct server_facts *s)
 {
     const uint64_t skipped = read_uint(r), suspended = read_uint(r);
@@ -74,6 +79,9 @@ static void read_optional(struct reader *r, struct server_facts *s)
     s->background_suspended = suspended != 0;
     s->backup_period_s = (uint32_t) period_s;
     s->backup_failures = (uint32_t) failures;
+    if (reader_left(r) == 0) return;
+    s->boot_faults = (uint32_t) read_uint(r);
+    read_text(r, s->start_error);
 }
 
 bool server_facts_read(struct bytes in, struct server_facts *s)

@@ -15,6 +15,14 @@ enum enforcement {
     ENFORCEMENT_CLOSED,
 };
 
+/* Why a reboot would not bring back the server as it runs now. These are bits. */
+enum boot_fault {
+    BOOT_SERVER_DISABLED = 1,
+    BOOT_TIMER_DISABLED = 2,
+    BOOT_CONFIG_CHANGED = 4,
+    BOOT_INSTALL_UNFINISHED = 8,
+};
+
 /* A fact that an older release does not report is zero. */
 struct server_facts {
     uint32_t node; /* 0: the server did not respond, and nothing is known */
@@ -38,6 +46,8 @@ struct server_facts {
     char timer_names[FACTS_TEXT_MAX]; /* of the first few, separated by commas */
     uint32_t background_skipped;      /* items; only the leader reports them */
     bool background_suspended;
+    uint32_t boot_faults;
+    char start_error[FACTS_TEXT_MAX]; /* why it could not start again; "": it could */
 };
 
 /* Adds to timer_names, if it fits. `error` is the name of the latest error, and may be empty. */

@@ -43,7 +43,7 @@ allowed() {
     lua/tools) echo "lua/sandbox lua/host" ;;
     lua/client) echo "$client lua/host" ;;
     core/server/net) echo "core/scheduler core/replica core/tls" ;;
-    core/server/setup) echo "$client core/access core/machine core/paxos core/server/net" ;;
+    core/server/setup) echo "$client core/access core/health core/machine core/paxos core/server/net" ;;
     core/server/peers) echo "core/tls core/paxos core/replica core/server/net core/server/setup" ;;
     core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/server/peers" ;;
     core/server/clients) echo "$service core/backup" ;;
@@ -61,8 +61,8 @@ core/archive core/server/admin core/server/clients/msgpack core/server/clients/z
     cli/diagnose) echo "$command cli/cluster core/machine" ;;
     cli/auth) echo "$command core/access" ;;
     cli/dev) echo "$command cli/cluster cli/auth" ;;
-    cli/deploy) echo "$command cli/auth core/access core/backup" ;;
-    cli/backup) echo "$command core/kv core/tree core/machine core/backup core/archive cli/import_export" ;;
+    cli/deploy) echo "$command cli/auth cli/backup cli/cluster core/access core/archive core/backup" ;;
+    cli/backup) echo "$command core/kv core/tree core/machine core/backup core/archive core/access cli/import_export" ;;
     cli/import_export) echo "$command core/sasl core/jute core/tree" ;;
     cli/recipe) echo "$command core/machine lua/host lua/trial lua/tools" ;;
     cli/shell) echo "$command lua/host lua/tools" ;;

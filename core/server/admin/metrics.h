@@ -165,6 +165,9 @@
       "if that time is unknown.")                                                          \
     M(GAUGE, backup_failures, "",                                                          \
       "Scheduled backups that have failed since the latest successful one.")               \
+    M(GAUGE, reboot_unsafe, "",                                                            \
+      "1 if a reboot would not bring back the server and its backups as they run now. "    \
+      "`tidelock doctor` names the cause.")                                                \
     M(GAUGE, archive_delay_seconds, "",                                                    \
       "Age of the oldest change that is not archived yet. The metric is absent if no "     \
       "archive is configured.")                                                            \

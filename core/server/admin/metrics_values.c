@@ -251,6 +251,13 @@ static void put_unenforced(struct metrics_out *o, const struct admin *a)
     put(o, facts.has_users && facts.enforcement != ENFORCEMENT_CLOSED);
 }
 
+static void put_reboot_unsafe(struct metrics_out *o, const struct admin *a)
+{
+    const struct server_facts facts = own_facts(a->service);
+
+    put(o, facts.boot_faults != 0 || facts.start_error[0] != '\0');
+}
+
 /* --- all metrics --- */
 
 /* Uses the most recently collected system statistics. */
@@ -444,6 +451,8 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_archive_failing:
     case METRIC_archive_gap:
         return put_archive(o, a);
+    case METRIC_reboot_unsafe:
+        return put_reboot_unsafe(o, a);
     case METRIC_permissions_unenforced:
         return put_unenforced(o, a);
     case METRIC_tls_cert_expiry_timestamp_seconds:

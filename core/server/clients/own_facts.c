@@ -7,6 +7,7 @@
 #include "core/resolver/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
+#include "core/server/setup/boot_check.h"
 #include "core/tree/node.h"
 
 struct backup_record own_backup_record(const struct service *s)
@@ -79,5 +80,6 @@ struct server_facts own_facts(const struct service *s)
 
     add_archive(s, &f);
     add_timers(s, &f);
+    boot_check_read(&f);
     return f;
 }

@@ -234,6 +234,26 @@ static void skipped_and_suspended_background_work_reach_other_servers(void)
     buf_fini(&out);
 }
 
+static void what_a_reboot_would_break_is_reported_and_reaches_other_servers(void)
+{
+    struct buf out = { 0 };
+
+    for (uint32_t fault = 1; fault <= BOOT_INSTALL_UNFINISHED; fault *= 2) {
+        make_healthy();
+        IS(level_of("boot"), NONE);
+        servers[1].boot_faults = fault;
+        IS(level_of("boot"), FINDING_WARN);
+    }
+    strcpy(servers[1].start_error, "tls: no key");
+    server_facts_put(&out, &servers[1]);
+    make_healthy();
+    OK(server_facts_read(buf_bytes(&out), &servers[1]));
+    IS(servers[1].boot_faults, BOOT_INSTALL_UNFINISHED);
+    IS(level_of("boot"), FINDING_BAD);
+    OK(says("tls: no key"));
+    buf_fini(&out);
+}
+
 int main(void)
 {
     TEST(a_healthy_cluster_has_no_problem);
@@ -249,5 +269,6 @@ int main(void)
     TEST(facts_survive_their_encoding_and_ignore_newer_fields);
     TEST(damaged_facts_are_rejected_or_can_be_checked);
     TEST(skipped_and_suspended_background_work_reach_other_servers);
+    TEST(what_a_reboot_would_break_is_reported_and_reaches_other_servers);
     return tap_done();
 }

@@ -398,7 +398,7 @@ static void put_failing_timers(const struct conn *c, struct buf *out)
     put_list(out, "failing_timers", &list);
 }
 
-enum { HEALTH_FIELDS = 13 };
+enum { HEALTH_FIELDS = 15 };
 
 static bool has_migrations(const struct service *s)
 {
@@ -419,6 +419,8 @@ static void put_health(const struct conn *c, struct buf *out)
     put_uint(out, "backup_time_ms", facts.backup_time_ms);
     put_uint(out, "backup_period_s", facts.backup_period_s);
     put_uint(out, "backup_failures", facts.backup_failures);
+    put_uint(out, "boot_faults", facts.boot_faults);
+    put_str(out, "start_error", facts.start_error);
     put_str(out, "archive_error", facts.archive_error);
     put_bool(out, "archive_gap", facts.archive_gap);
     put_uint(out, "archive_delay_ms", facts.archive_delay_ms);

@@ -1,0 +1,20 @@
+/* host_paths.h -- the files that `tidelock deploy install` writes and other programs read. */
+#ifndef CORE_BASE_HOST_PATHS_H
+#define CORE_BASE_HOST_PATHS_H
+
+#define HOST_ETC           "/etc/tidelock"
+#define HOST_CONFIG        HOST_ETC "/tidelockd.conf"
+#define HOST_PEM           HOST_ETC "/server.pem"
+#define HOST_BACKUP_CONFIG HOST_ETC "/backup.conf"
+#define HOST_JOB_ENV       HOST_ETC "/deploy.env"
+#define HOST_FILES         HOST_ETC "/files"
+/* Exists from an installation's first change until the server runs with all changes. */
+#define HOST_UNFINISHED HOST_ETC "/unfinished"
+
+#define HOST_SYSTEMD       "/run/systemd/system" /* exists if systemd runs */
+#define HOST_UNITS         "/etc/systemd/system"
+#define HOST_SERVER_DROPIN HOST_UNITS "/tidelockd.service.d/deploy.conf"
+#define HOST_JOB_DROPIN    HOST_UNITS "/tidelock-backup.service.d/deploy.conf"
+#define HOST_TIMER_DROPIN  HOST_UNITS "/tidelock-backup.timer.d/deploy.conf"
+
+#endif
