@@ -175,7 +175,8 @@ static const struct command commands[] = {
       "Checks:\n"
       "  - how many server failures the cluster can tolerate\n"
       "  - each server's connections, disk, clock, certificate and version\n"
-      "  - backups, archives and timers\n"
+      "  - whether each server would start again after a reboot\n"
+      "  - backups, uploads, archives and timers\n"
       "  - whether permissions are enforced\n"
       "\n"
       "The exit status is 0 if the cluster is healthy, 1 for warnings, 2 for urgent\n"
@@ -221,8 +222,25 @@ static const struct command commands[] = {
       FLAG_BIT(SHARED_DIR), 2, 1 + NODES_MAX, false, command_deploy_new },
     { TOPIC_CLUSTER, "deploy add", "DIR HOST", "write the bundle for an additional host",
       DEPLOY_ADD_HELP, 0, 2, 2, false, command_deploy_add },
-    { TOPIC_CLUSTER, "deploy install", "BUNDLE", "install a bundle and start its server",
-      DEPLOY_INSTALL_HELP, FLAG_BIT(NO_START), 1, 1, false, command_deploy_install },
+    { TOPIC_CLUSTER, "deploy replace", "DIR OLD NEW",
+      "write the bundle for a host that replaces another", DEPLOY_REPLACE_HELP, 0,
+      3, 3, false, command_deploy_replace },
+    { TOPIC_CLUSTER, "deploy remove", "DIR HOST", "remove a host from the cluster",
+      DEPLOY_REMOVE_HELP, FLAG_BIT(FORCE), 2, 2, false, command_deploy_remove },
+    { TOPIC_CLUSTER, "deploy update", "DIR", "write changed settings into all bundles",
+      DEPLOY_UPDATE_HELP, 0, 1, 1, false, command_deploy_update },
+    { TOPIC_CLUSTER, "deploy ca", "DIR", "write bundles that replace the cluster's CA",
+      DEPLOY_CA_HELP, 0, 1, 1, false, command_deploy_ca },
+    { TOPIC_CLUSTER, "deploy restore", "DIR [HOST ...]",
+      "write bundles that rebuild the cluster from a backup", DEPLOY_RESTORE_HELP,
+      FLAG_BIT(RESTORE_FROM) | FLAG_BIT(TO_TIME) | FLAG_BIT(TO_ZXID) | FLAG_BIT(SKIP_IDS) |
+      FLAG_BIT(ACCEPT_LOSS) | FLAG_BIT(FORCE), 1, 1 + NODES_MAX, false, command_deploy_restore },
+    { TOPIC_CLUSTER, "deploy recover", "DIR SURVIVOR [HOST ...]",
+      "write bundles that rebuild the cluster from one surviving server", DEPLOY_RECOVER_HELP,
+      FLAG_BIT(SKIP_IDS) | FLAG_BIT(FORCE), 2, 1 + NODES_MAX, false, command_deploy_recover },
+    { TOPIC_CLUSTER, "deploy install", "BUNDLE|-", "make this host match its bundle",
+      DEPLOY_INSTALL_HELP, FLAG_BIT(NO_START) | FLAG_BIT(FORCE),
+      1, 1, false, command_deploy_install },
     { TOPIC_CLUSTER, "transfer", "", "transfer leadership to another server", TRANSFER_HELP,
       FLAG_BIT(NEXT_LEADER), 0, 0, false, command_transfer },
     { TOPIC_CLUSTER, "restart", "[HOST:PORT] [-- COMMAND]",
@@ -239,13 +257,13 @@ static const struct command commands[] = {
       "turn a non-voting server (learner) into a voter", MEMBER_PROMOTE_HELP,
       0, 1, 1, false, command_member_promote },
     { TOPIC_CLUSTER, "member demote", "ID",
-      "turn a voter into a non-voting server (learner)", "", 0,
+      "turn a voter into a non-voting server (learner)", "", FLAG_BIT(FORCE),
       1, 1, false, command_member_demote },
     { TOPIC_CLUSTER, "member remove", "ID", "remove a server from the cluster",
-      MEMBER_REMOVE_HELP, 0, 1, 1, false, command_member_remove },
+      MEMBER_REMOVE_HELP, FLAG_BIT(FORCE), 1, 1, false, command_member_remove },
     { TOPIC_CLUSTER, "member replace", "OLD [NEW]",
-      "wait until a new server can vote, then remove the old server", MEMBER_REPLACE_HELP, 0,
-      1, 2, false, command_member_replace },
+      "wait until a new server can vote, then remove the old server", MEMBER_REPLACE_HELP,
+      FLAG_BIT(FORCE), 1, 2, false, command_member_replace },
     { TOPIC_CLUSTER, "upgrade status", "",
       "print the data format level of the cluster and of each server", UPGRADE_STATUS_HELP, 0,
       0, 0, false, command_upgrade_status },
@@ -301,6 +319,10 @@ static const struct command commands[] = {
     { TOPIC_SECURITY, "user list", "[NAME]", "print the users, their rules and their keys",
       "The secret part of a key is never printed: only its owner has it.", 0,
       0, 1, false, command_user_list },
+    { TOPIC_SECURITY, "user restore", "NAME FILE|DIR|-",
+      "restore a user's rules and keys from a backup", USER_RESTORE_HELP,
+      FLAG_BIT(RESTORE_KEYS) | FLAG_BIT(REPLAY_ARCHIVE) | FLAG_BIT(TO_TIME) |
+      FLAG_BIT(TO_ZXID) | FLAG_BIT(DRY_RUN) | FLAG_BIT(YES), 2, 2, false, command_user_restore },
     { TOPIC_SHELL, "shell", "", "start an interactive shell with completion and Lua",
       SHELL_HELP, 0, 0, 0, false, command_shell },
     { TOPIC_SHELL, "completion", "bash|zsh|fish [-- WORDS ...]",

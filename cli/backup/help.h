@@ -29,6 +29,8 @@
     "  gap         the archive lacks these changes\n"                                       \
     "  no backup   the changes are archived, but no backup in DIR leads to them\n"          \
     "\n"                                                                                    \
+    "If DIR is this host's backup directory, it also lists the uploaded backups.\n"         \
+    "\n"                                                                                    \
     "The exit status is 1 if a file is truncated or unreadable. To check all of a backup,\n" \
     "use `tidelock backup verify`."
 
@@ -46,6 +48,13 @@
     "\n"                                                                                    \
     "A node that another client changes meanwhile is skipped, and the exit status is 5.\n"  \
     "After that, or after an interruption, run the command again."
+
+#define USER_RESTORE_HELP                                                                   \
+    "Prints the rules that the user had, asks for confirmation, and then restores them. The\n"\
+    "backup is chosen as in `tidelock backup restore`.\n"                                   \
+    "\n"                                                                                    \
+    "A key that the cluster no longer has stays revoked, unless --keys names it. Its access\n"\
+    "file then works again. Newer keys are kept, and expired keys never return."
 
 #define BACKUP_VERIFY_HELP                                                                  \
     "Reads the whole backup, counts its nodes, bytes and quotas, and compares the\n"        \

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/backup/catalog.h"
+#include "cli/backup/offsite.h"
 #include "cli/backup/writer.h"
 #include "cli/commands.h"
 #include "cli/common/json.h"
@@ -230,12 +230,35 @@ static void put_ranges(struct backup_list *l)
         buf_put_text(&l->text, "\nthe archive is empty\n");
 }
 
+/* Lists the uploaded backups that the directory lacks, oldest first. */
+static void put_offsite(struct backup_list *l)
+{
+    const struct transfer t = transfer_begin(l->o, NULL);
+    struct offsite s;
+    size_t rows = 0;
+
+    offsite_init(&s, l->o->words[0]);
+    if (!offsite_is_set(&s)) return;
+    if (offsite_list(&s, &t) != 0) l->status = CLI_FAILED;
+    if (l->o->json) buf_put_text(&l->text, "],\"offsite\":[");
+    for (size_t i = offsite_count(&s); i-- > 0;) {
+        const char *name = offsite_at(&s, i)->name;
+
+        if (catalog_examine(s.backups, name).state == CATALOG_BACKUP) continue;
+        if (l->o->json) json_put_after(&l->text, rows > 0 ? "," : "", name);
+        else buf_printf(&l->text, "%s%s\n", rows > 0 ? "" : "\noff site only:\n", name);
+        rows++;
+    }
+    offsite_fini(&s);
+}
+
 static int print(struct backup_list *l)
 {
     if (l->o->json) buf_put_text(&l->text, "{\"backups\":[");
     put_backups(l);
     if (l->o->json) buf_put_text(&l->text, "],\"archive\":[");
     put_ranges(l);
+    put_offsite(l);
     if (l->o->json) buf_put_text(&l->text, "]}\n");
     return report_write(l->o->command, buf_bytes(&l->text));
 }

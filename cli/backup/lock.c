@@ -128,7 +128,7 @@ int backup_lock_take(struct backup_lock *t, const struct options *o, bool *saved
 /* --- the records (last_backup.h) --- */
 
 struct record {
-    uint64_t mzxid, time_ms, period_s, failures, host;
+    uint64_t mzxid, time_ms, period_s, failures, host, uploaded;
 };
 
 /* Returns a zeroed record if the node cannot be read. */
@@ -142,10 +142,16 @@ static struct record read_record(struct backup_lock *t, const char *path)
                               .time_ms = last_backup_number(json, "time_ms"),
                               .period_s = last_backup_number(json, "period_s"),
                               .failures = last_backup_number(json, "failures"),
-                              .host = last_backup_number(json, "host") };
+                              .host = last_backup_number(json, "host"),
+                              .uploaded = last_backup_number(json, "uploaded") };
 
     buf_fini(&n.data);
     return r;
+}
+
+bool backup_lock_expects_upload(struct backup_lock *t)
+{
+    return t->held && read_record(t, BACKUP_LAST).uploaded != 0;
 }
 
 static int write_record(struct backup_lock *t, const char *path, const char *text)

@@ -24,6 +24,8 @@ struct backup_lock {
  * Otherwise the caller takes the backup and then calls backup_lock_end(). Returns 0, or prints
  * the error and returns the exit status. After an error, do not call backup_lock_end(). */
 int backup_lock_take(struct backup_lock *t, const struct options *o, bool *saved);
+/* Whether the cluster's latest backup was uploaded. False without the lock. */
+bool backup_lock_expects_upload(struct backup_lock *t);
 /* Records the backup as completed and releases the lock. `text` contains the JSON members of
  * the record. If `text` is NULL, a failure is recorded instead. */
 void backup_lock_end(struct backup_lock *t, const char *text);

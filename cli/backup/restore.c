@@ -2,25 +2,17 @@
  *
  * It loads the past state, plans an import from it, prints the plan, and applies the plan once it
  * is confirmed. The cluster is the only record of its progress, so it can be repeated at any time. */
-#include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "cli/backup/catalog.h"
+#include "cli/backup/online_restore.h"
 #include "cli/backup/past_nodes.h"
-#include "cli/backup/writer.h"
 #include "cli/commands.h"
 #include "cli/common/ask.h"
-#include "cli/common/clock.h"
-#include "cli/common/fields.h"
 #include "cli/common/report.h"
 #include "cli/import_export/import_apply.h"
 #include "core/base/errors.h"
-#include "core/base/os_file.h"
 #include "core/tree/id_sequence.h"
 #include "core/tree/path.h"
 
@@ -28,34 +20,12 @@ enum { SESSION_MS = 30000, CHANGES_SHOWN_MAX = 50 };
 
 struct subtree_restore {
     const struct options *o;
-    char backup[PATH_MAX], live_cluster[BACKUP_NAME_MAX + 1];
-    struct past_state past;
+    struct online_restore source;
     struct import_plan plan;
     struct import_apply apply;
 };
 
 /* --- the arguments --- */
-
-static int read_target(const struct options *o, struct replay_ask *target)
-{
-    const char *time = o->text[FLAG_TO_TIME];
-
-    target->archive = o->text[FLAG_REPLAY_ARCHIVE];
-    target->to_zxid = options_number(o, FLAG_TO_ZXID, 0);
-    if (time == NULL) return 0;
-    if (target->to_zxid != 0)
-        return report_usage(o->command, "pass either --to-time or --to-zxid, not both");
-    if (!replay_parse_time(time, &target->to_time_ms)) {
-        return report_usage(
-            o->command, "--to-time must be a time such as 2026-01-31T14:04:59Z, not '%s'",
-            time);
-    }
-    if (target->to_time_ms <= (int64_t) clock_utc_ms()) return 0;
-    return report_usage(o->command,
-                        "--to-time is in the future: it is now %s. A time without an "
-                        "offset is UTC",
-                        report_time(clock_utc_ms()).text);
-}
 
 static int check_path(const struct options *o, struct bytes top)
 {
@@ -65,113 +35,20 @@ static int check_path(const struct options *o, struct bytes top)
     return report_error(
         o->command, ERR_RESERVED,
         "recipes and users cannot be restored as a subtree: use `tidelock recipe "
-        "rollback`, or read their nodes with `tidelock backup get`");
-}
-
-/* --- the running cluster --- */
-
-static void on_stat(void *ctx, const msgpack_object *result)
-{
-    *(uint64_t *) ctx = field_uint(result, "zxid");
-}
-
-/* Fails before the backup is read if the cluster is down or the user may not read the subtree.
- * If the subtree does not exist, the cluster's zxid stays unknown, because the user may be
- * unable to read any other node. */
-static int examine_cluster(struct subtree_restore *r)
-{
-    struct remote remote;
-    int code = remote_open(&remote, r->o, 0);
-
-    if (code != 0) return ask_fail(r->o, code, remote.message);
-    r->past.live.zxid = UINT64_MAX;
-    code = ask_about(r->o, &remote, METHOD_STAT, r->past.top, on_stat, &r->past.live.zxid);
-    if (code == ERR_NO_NODE || code == ERR_TOO_LARGE) code = 0;
-    const int status = code == 0 ? 0 : ask_fail(r->o, code, remote.message);
-
-    if (code == 0) {
-        const struct client_server server = client_core_server(remote.connection.core);
-
-        r->past.live.lineage = server.founding;
-        r->past.live.recoveries = server.recoveries;
-        snprintf(r->live_cluster, sizeof r->live_cluster, "%s",
-                 server.cluster != NULL ? server.cluster : "");
-    }
-    remote_close(&remote);
-    return status;
+        "rollback` or `tidelock user restore`");
 }
 
 /* --- the backup --- */
-
-static bool precedes_target(const struct catalog_entry *e, const struct replay_ask *target)
-{
-    return target->to_zxid != 0 ? e->zxid <= target->to_zxid
-                                : e->time_ms <= target->to_time_ms;
-}
-
-static bool is_of_live_cluster(const struct subtree_restore *r,
-                               const struct catalog_entry *e)
-{
-    if (e->lineage != 0 && r->past.live.lineage != 0)
-        return e->lineage == r->past.live.lineage;
-    return strcmp(e->cluster, r->live_cluster) == 0;
-}
-
-static int choose_in_directory(struct subtree_restore *r, const char *folder)
-{
-    const struct replay_ask *target = &r->past.target;
-    struct catalog c;
-
-    if (target->to_zxid == 0 && target->to_time_ms == 0) {
-        return report_usage(
-            r->o->command,
-            "%s is a directory: pass --to-time or --to-zxid, or one of the files "
-            "that `tidelock backup list %s` prints",
-            folder, folder);
-    }
-    if (!catalog_read(&c, folder)) return backup_report_error(r->o, folder, "read it");
-    for (size_t i = 0; i < c.count; i++) {
-        const struct catalog_entry *e = &c.at[i];
-
-        if (e->state == CATALOG_BACKUP && is_of_live_cluster(r, e) &&
-            precedes_target(e, target))
-            snprintf(r->backup, sizeof r->backup, "%s/%s", folder, e->name);
-    }
-    free(c.at);
-    if (r->backup[0] == '\0') {
-        report_note(
-            r->o->command,
-            "%s has no readable backup of the running cluster from before the target: see "
-            "`tidelock backup list %s`",
-            folder, folder);
-        return CLI_NOT_FOUND;
-    }
-    report_note(r->o->command, "using the backup %s", r->backup);
-    return 0;
-}
-
-static int choose_backup(struct subtree_restore *r)
-{
-    const char *name = r->o->words[0];
-    struct stat s;
-
-    if (strcmp(name, "-") == 0 && isatty(STDIN_FILENO) == 1)
-        return report_usage(r->o->command,
-                            "cannot read a backup from a terminal; specify a file");
-    if (stat(name, &s) == 0 && S_ISDIR(s.st_mode)) return choose_in_directory(r, name);
-    snprintf(r->backup, sizeof r->backup, "%s", name);
-    return 0;
-}
 
 /* The path must exist in the backup. Otherwise --mirror with a mistyped path would delete a
  * subtree. */
 static int expect_top(struct subtree_restore *r)
 {
-    const struct machine *m = &r->past.machine;
+    const struct machine *m = &r->source.past.machine;
     char why[300];
     struct node n;
 
-    if (node_find(&r->past.file.changes.view, r->past.top, &n)) return 0;
+    if (node_find(&r->source.past.file.changes.view, r->source.past.top, &n)) return 0;
     snprintf(why, sizeof why,
              "%.100s did not exist at %s (zxid %" PRIu64 "): check the path, or choose an "
              "earlier backup or time",
@@ -188,7 +65,7 @@ static int make_plan(struct subtree_restore *r)
     int code = remote_open(&remote, r->o, 0);
 
     if (code != 0) return ask_fail(r->o, code, remote.message);
-    past_nodes_init(&nodes, &r->past);
+    past_nodes_init(&nodes, &r->source.past);
     r->plan = (struct import_plan){ .o = r->o,
                                     .top = r->o->words[1],
                                     .restores = true,
@@ -214,7 +91,8 @@ static bool may_reuse_ids(struct subtree_restore *r, const struct import_change 
     uint64_t last;
 
     return id_sequence_last(c->node.data, &last) &&
-           !past_state_knows_last_id(&r->past, c->node.path, c->kind != IMPORT_CREATE);
+           !past_state_knows_last_id(&r->source.past, c->node.path,
+                                     c->kind != IMPORT_CREATE);
 }
 
 static int refuse_reuse(const struct subtree_restore *r, struct bytes path)
@@ -240,7 +118,8 @@ static int protect_ids(struct subtree_restore *r, bool *has_skipped)
     while (status == 0 && import_change_next(writes, &rest, &c)) {
         if (!may_reuse_ids(r, &c)) continue;
         if (!options_given(r->o, FLAG_SKIP_IDS)) return refuse_reuse(r, c.node.path);
-        past_state_skip_ids(&r->past, c.node.path, options_number(r->o, FLAG_SKIP_IDS, 0));
+        past_state_skip_ids(&r->source.past, c.node.path,
+                            options_number(r->o, FLAG_SKIP_IDS, 0));
         *has_skipped = true;
     }
     return status;
@@ -272,12 +151,12 @@ static void note_count(const struct subtree_restore *r, uint64_t count, const ch
 static void note_exceptions(const struct subtree_restore *r)
 {
     const struct import_counts *n = &r->plan.counts;
-    const char *cluster = r->past.head.cluster;
+    const char *cluster = r->source.past.head.cluster;
 
-    if (r->live_cluster[0] != '\0' && strcmp(cluster, r->live_cluster) != 0) {
+    if (r->source.live_cluster[0] != '\0' && strcmp(cluster, r->source.live_cluster) != 0) {
         report_note(r->o->command,
                     "warning: the backup is from the cluster '%s', and not from '%s'",
-                    cluster, r->live_cluster);
+                    cluster, r->source.live_cluster);
     }
     if (options_given(r->o, FLAG_MIRROR))
         note_count(r, n->kept,
@@ -300,7 +179,7 @@ static int show_plan(struct subtree_restore *r)
 {
     const bool is_dry = options_given(r->o, FLAG_DRY_RUN);
     const struct import_counts *n = &r->plan.counts;
-    const struct machine *m = &r->past.machine;
+    const struct machine *m = &r->source.past.machine;
     struct buf text = { 0 };
     int status = 0;
 
@@ -318,25 +197,6 @@ static int show_plan(struct subtree_restore *r)
     }
     if (status == 0) note_exceptions(r);
     return status;
-}
-
-/* If standard input is the backup, the answer comes from the terminal itself. */
-static int confirm(const struct options *o)
-{
-    const bool is_piped = strcmp(o->words[0], "-") == 0;
-    const int fd = is_piped ? open("/dev/tty", O_RDONLY | O_CLOEXEC) : dup(STDIN_FILENO);
-    const bool asks = fd >= 0 && isatty(fd) == 1;
-    char answer[16] = "";
-
-    if (asks) fputs("Apply these changes? [y/N] ", stderr);
-    if (asks) (void) os_read(fd, answer, sizeof answer - 1);
-    if (fd >= 0) close(fd);
-    if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0) return 0;
-    if (!asks)
-        return report_usage(o->command,
-                            "nothing was changed: pass --yes to apply the changes");
-    report_note(o->command, "nothing was changed");
-    return CLI_FAILED;
 }
 
 /* --- applying it --- */
@@ -373,9 +233,10 @@ static int print_result(const struct subtree_restore *r)
                    "%s\"zxid\":%" PRIu64 ",\"time_ms\":%" PRId64 ",\"created\":%" PRIu64
                    ",\"changed\":%" PRIu64 ",\"same\":%" PRIu64 ",\"deleted\":%" PRIu64
                    ",\"skipped\":%" PRIu64 ",\"dry_run\":%s}\n",
-                   is_dry ? "]," : "{", r->past.machine.zxid, r->past.machine.time_ms,
-                   is_dry ? n->created : done->created, is_dry ? n->changed : done->changed,
-                   n->same, is_dry ? deletes_of(r) : done->deleted, skipped,
+                   is_dry ? "]," : "{", r->source.past.machine.zxid,
+                   r->source.past.machine.time_ms, is_dry ? n->created : done->created,
+                   is_dry ? n->changed : done->changed, n->same,
+                   is_dry ? deletes_of(r) : done->deleted, skipped,
                    is_dry ? "true" : "false");
     } else if (!is_dry) {
         buf_printf(&text,
@@ -418,7 +279,7 @@ static int run_plan(struct subtree_restore *r)
 
     if (status != 0) return status;
     if (options_given(r->o, FLAG_DRY_RUN)) return print_result(r);
-    if (has_changes && !options_given(r->o, FLAG_YES)) status = confirm(r->o);
+    if (has_changes) status = online_restore_confirm(r->o, r->o->words[0]);
     if (has_changes && status == 0) status = apply_plan(r);
     if (status == 0) status = print_result(r);
     return status != 0 ? status : judge_result(r);
@@ -426,11 +287,10 @@ static int run_plan(struct subtree_restore *r)
 
 static int restore(struct subtree_restore *r)
 {
-    int status = past_state_load(&r->past, r->backup);
+    int status = expect_top(r);
 
-    if (status == 0) status = expect_top(r);
     if (status == 0) status = make_safe_plan(r);
-    past_state_fini(&r->past); /* its zxid and time stay valid */
+    past_state_fini(&r->source.past); /* its zxid and time stay valid */
     if (status == 0) status = run_plan(r);
     import_plan_fini(&r->plan);
     return status;
@@ -439,13 +299,11 @@ static int restore(struct subtree_restore *r)
 int command_backup_restore(const struct options *o)
 {
     struct subtree_restore *r = mem_zalloc(sizeof *r);
+    const struct bytes top = bytes_str(o->words[1]);
+    int status = check_path(o, top);
 
-    r->o = r->past.o = o;
-    r->past.top = bytes_str(o->words[1]);
-    int status = check_path(o, r->past.top);
-    if (status == 0) status = read_target(o, &r->past.target);
-    if (status == 0) status = examine_cluster(r);
-    if (status == 0) status = choose_backup(r);
+    r->o = o;
+    if (status == 0) status = online_restore_load(&r->source, o, o->words[0], top);
     if (status == 0) status = restore(r);
     free(r);
     return status;

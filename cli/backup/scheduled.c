@@ -10,9 +10,10 @@
 
 #include "cli/backup/catalog.h"
 #include "cli/backup/lock.h"
+#include "cli/backup/offsite.h"
 #include "cli/backup/prune.h"
 #include "cli/backup/save.h"
-#include "cli/backup/upload.h"
+#include "cli/common/json.h"
 #include "cli/common/report.h"
 
 enum { PATH_ROOM = 4096 };
@@ -23,6 +24,14 @@ struct scheduled {
     struct backup_head head;
     char name[BACKUP_FILE_NAME_MAX], path[PATH_ROOM], note[PATH_ROOM];
 };
+
+/* NULL: there is none. */
+static const char *upload_command(const struct options *o)
+{
+    const char *command = options_text(o, FLAG_BACKUP_UPLOAD, "");
+
+    return command[0] == '\0' || strcmp(command, UPLOAD_OFF) == 0 ? NULL : command;
+}
 
 static bool is_same_backup(const struct scheduled *s, struct catalog_entry e)
 {
@@ -56,8 +65,10 @@ static int keep_named(struct scheduled *s, struct backup_output *target, struct 
     choose_name(s, time);
     snprintf(s->note, PATH_ROOM,
              "\"time_ms\":%" PRId64 ",\"bytes\":%" PRIu64
-             ",\"file\":\"%s\",\"slot\":%" PRIu64 ",\"cluster_id\":\"%016" PRIx64 "\"",
-             time * 1000, target->bytes, s->name, s->head.slot, s->head.founding);
+             ",\"file\":\"%s\",\"slot\":%" PRIu64 ",\"cluster_id\":\"%016" PRIx64
+             "\",\"uploaded\":%d",
+             time * 1000, target->bytes, s->name, s->head.slot, s->head.founding,
+             upload_command(s->o) != NULL);
     target->name = s->path;
     return backup_output_keep(target);
 }
@@ -81,23 +92,68 @@ static int save_named(struct scheduled *s)
     return status;
 }
 
+static int upload(struct scheduled *s, const char *command)
+{
+    const struct transfer t = transfer_begin(s->o, s->lock.held ? &s->lock.remote : NULL);
+    struct offsite offsite;
+
+    offsite_init(&offsite, s->o->text[FLAG_BACKUP_DIR]);
+    const int status = offsite_is_set(&offsite)
+                           ? offsite_upload(&offsite, &t, command, s->name)
+                           : transfer_upload(&t, command, s->path);
+
+    offsite_fini(&offsite);
+    return status;
+}
+
+/* Once a cluster uploads its backups, one that stays on its host must not count as a success. That
+ * is a failure of a job with a schedule, while any other backup is merely not recorded. */
+static int upload_and_record(struct scheduled *s)
+{
+    const char *command = upload_command(s->o);
+    const bool is_off = strcmp(options_text(s->o, FLAG_BACKUP_UPLOAD, ""), UPLOAD_OFF) == 0;
+    const bool is_missing =
+        command == NULL && !is_off && backup_lock_expects_upload(&s->lock);
+    int status = command == NULL ? 0 : upload(s, command);
+
+    if (is_missing) {
+        report_note(s->o->command,
+                    "%s does not count as the cluster's latest backup, because it was not "
+                    "uploaded like the earlier ones. Set `upload` in cluster.conf, or pass "
+                    "--upload; the value `" UPLOAD_OFF "` ends the uploads",
+                    s->path);
+        status = options_given(s->o, FLAG_BACKUP_EVERY) ? CLI_FAILED : 0;
+    }
+    if (is_missing && status == 0) remote_close(&s->lock.remote);
+    else backup_lock_end(&s->lock, status == 0 ? s->note : NULL);
+    return status;
+}
+
+/* `path` is NULL if another process has saved the backup. */
+static int print_path(const struct options *o, const char *path)
+{
+    struct buf text = { 0 };
+
+    if (o->json && path != NULL) json_put_after(&text, "{\"file\":", path);
+    if (o->json) buf_put_text(&text, path != NULL ? "}\n" : "{\"file\":null}\n");
+    else if (path != NULL) buf_printf(&text, "%s\n", path);
+    return report_print(o->command, &text);
+}
+
 /* Old backups are deleted even if the upload fails, so that the server's disk does not fill up
  * during an outage of the remote storage. */
 static int save_and_prune(struct scheduled *s, const struct retention_rules *rules)
 {
     const int saved = save_named(s);
-    int status = saved != 0
-                     ? saved
-                     : backup_upload(s->o, s->path, s->lock.held ? &s->lock.remote : NULL);
+    int status = saved != 0 ? saved : upload_and_record(s);
 
-    backup_lock_end(&s->lock, status == 0 ? s->note : NULL);
+    if (saved != 0) backup_lock_end(&s->lock, NULL);
     if (saved == 0) {
         const int pruned = backup_prune(s->o, rules, &s->head, s->name);
 
         if (status == 0) status = pruned;
     }
-    return status != 0 ? status
-                       : report_write(s->o->command, bytes_str(strcat(s->path, "\n")));
+    return status != 0 ? status : print_path(s->o, s->path);
 }
 
 static int save_in_turn(const struct options *o, const struct retention_rules *rules)
@@ -109,6 +165,7 @@ static int save_in_turn(const struct options *o, const struct retention_rules *r
     s->o = o;
     if (status == 0 && saved) {
         report_note(o->command, "backup skipped: another process has just saved one");
+        status = print_path(o, NULL);
     } else if (status == 0) {
         status = save_and_prune(s, rules);
     }

@@ -13,11 +13,12 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/report.h"
 
-enum { POLL_MS = 50, EXIT_CANNOT_RUN = 127 };
+enum { POLL_MS = 10, EXIT_CANNOT_RUN = 127 };
 
 /* Without pipefail, `encrypt | upload` would succeed with an empty upload. Some versions of
  * dash lack that option, so bash is preferred. */
-static _Noreturn void run_shell(const char *command, const char *path, int fd)
+static _Noreturn void run_shell(const char *command, const char *path, int input,
+                                int output)
 {
     struct buf script = { 0 };
 
@@ -25,7 +26,7 @@ static _Noreturn void run_shell(const char *command, const char *path, int fd)
     signal(SIGPIPE, SIG_DFL);
     setenv("TIDELOCK_BACKUP", path, 1);
     setenv("TIDELOCK_BACKUP_NAME", strrchr(path, '/') + 1, 1);
-    if (dup2(fd, STDIN_FILENO) < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
+    if (dup2(input, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0)
         _exit(EXIT_CANNOT_RUN);
     execlp("bash", "bash", "-o", "pipefail", "-c", command, (char *) NULL);
     buf_printf(&script, "(set -o pipefail) 2>/dev/null && set -o pipefail\n%s%c", command,
@@ -52,8 +53,8 @@ static bool await(pid_t pid, uint64_t until_ms, struct remote *lock, int *result
     return true;
 }
 
-static int report_failure(const struct options *o, const char *path, bool finished,
-                          int result)
+static int report_failure(const struct options *o, const char *kind, const char *path,
+                          bool finished, int result)
 {
     char how[64] = "did not finish within the time of --every";
 
@@ -62,33 +63,52 @@ static int report_failure(const struct options *o, const char *path, bool finish
         snprintf(how, sizeof how, "exited with status %d", WEXITSTATUS(result));
     else if (finished)
         snprintf(how, sizeof how, "was killed by signal %d", WTERMSIG(result));
-    report_note(o->command,
-                "the backup failed: the upload command %s. The local copy is %s", how,
-                path);
+    if (strcmp(kind, "upload") == 0) {
+        report_note(o->command,
+                    "the backup failed: the upload command %s. The local copy is %s", how,
+                    path);
+    } else {
+        report_note(o->command, "the `%s` command %s, for %s", kind, how, path);
+    }
     return CLI_FAILED;
 }
 
-int backup_upload(const struct options *o, const char *path, struct remote *lock)
+static int run(const struct transfer *t, const char *kind, const char *command,
+               const char *path, const char *input_path, int output)
 {
-    const char *command = options_text(o, FLAG_BACKUP_UPLOAD, "");
-    const uint64_t limit_ms = options_number(o, FLAG_BACKUP_EVERY, INT64_MAX);
+    const int input = open(input_path, O_RDONLY | O_CLOEXEC);
     int result = -1;
 
-    if (command[0] == '\0') return 0;
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return backup_report_error(o, path, "open it");
+    if (input < 0) return backup_report_error(t->o, input_path, "open it");
     interrupt_catch();
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, the exit status is lost */
     const pid_t pid = fork();
 
-    if (pid == 0) run_shell(command, path, fd);
-    const int status =
-        pid < 0 ? backup_report_error(o, path, "start the upload command") : 0;
+    if (pid == 0) run_shell(command, path, input, output);
+    const int status = pid < 0 ? backup_report_error(t->o, path, "start the command") : 0;
 
-    close(fd);
+    close(input);
     if (status != 0) return status;
     setpgid(pid, pid);
-    const bool finished = await(pid, clock_now_ms() + limit_ms, lock, &result);
+    const bool finished = await(pid, t->until_ms, t->lock, &result);
 
-    return finished && result == 0 ? 0 : report_failure(o, path, finished, result);
+    return finished && result == 0 ? 0 : report_failure(t->o, kind, path, finished, result);
+}
+
+struct transfer transfer_begin(const struct options *o, struct remote *lock)
+{
+    return (struct transfer){
+        o, lock, clock_now_ms() + options_number(o, FLAG_BACKUP_EVERY, INT64_MAX)
+    };
+}
+
+int transfer_upload(const struct transfer *t, const char *command, const char *path)
+{
+    return run(t, "upload", command, path, path, STDERR_FILENO);
+}
+
+int transfer_to_file(const struct transfer *t, const char *kind, const char *command,
+                     const char *path, int output)
+{
+    return run(t, kind, command, path, "/dev/null", output);
 }

@@ -1,12 +1,22 @@
-/* upload.h -- runs the command of `backup save --upload`. */
+/* upload.h -- runs the operator's shell commands that move files to and from another site. */
 #ifndef CLI_BACKUP_UPLOAD_H
 #define CLI_BACKUP_UPLOAD_H
 
 #include "cli/common/remote.h"
 
-/* Gives the file to the command, and renews the session of `lock` meanwhile, unless that is
- * NULL. The command is killed if it lasts longer than --every, or if this process is
- * interrupted. Returns the exit status, which is 0 if there is no command. */
-int backup_upload(const struct options *o, const char *path, struct remote *lock);
+struct transfer {
+    const struct options *o;
+    struct remote *lock; /* its session is renewed meanwhile; may be NULL */
+    uint64_t until_ms;   /* a command is killed then, or when this process is interrupted */
+};
+
+/* All its commands together may last as long as --every. */
+struct transfer transfer_begin(const struct options *o, struct remote *lock);
+
+/* These print any error, and return the exit status. The command gets `path` in $TIDELOCK_BACKUP,
+ * and its last component in $TIDELOCK_BACKUP_NAME. `kind` names the command in messages. */
+int transfer_upload(const struct transfer *t, const char *command, const char *path);
+int transfer_to_file(const struct transfer *t, const char *kind, const char *command,
+                     const char *path, int output);
 
 #endif

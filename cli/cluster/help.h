@@ -51,11 +51,11 @@
     "that joined without --learner are promoted automatically."
 
 #define MEMBER_REMOVE_HELP                                                                  \
-    "The command fails if too few of the remaining voters are reachable to form a\n"        \
-    "quorum. If the server is the leader, it transfers leadership first, so no request\n"   \
-    "fails. The removed server exits as soon as the cluster no longer needs it. Its data\n" \
-    "directory cannot be reused, and no server can join from its peer address until you\n"  \
-    "run `tidelock member add PEER`."
+    "Without --force, the command does not remove a healthy voter while another is down, or\n"\
+    "if fewer than three would remain. It never leaves the cluster without a quorum. If the\n"\
+    "server is the leader, it transfers leadership first, so no request fails. The removed\n"\
+    "server exits. Its data directory cannot be reused, and no server can join from its peer\n"\
+    "address until you run `tidelock member add PEER`."
 
 #define MEMBER_REPLACE_HELP                                                                 \
     "First start the new server with --join. This command waits up to --timeout for the\n"  \

@@ -12,6 +12,7 @@
 #include "cli/common/json.h"
 #include "cli/cluster/member.h"
 #include "cli/cluster/placement.h"
+#include "cli/cluster/spare_check.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 #include "core/base/removed_members.h"
@@ -130,17 +131,21 @@ static void take_number(void *ctx, const msgpack_object *result)
 typedef void (*put_fn)(struct ask *a); /* what is asked, from the command's words and flags */
 
 static int change_once(const struct options *o, enum method method, put_fn put,
-                       struct remote *remote, struct printer *p)
+                       struct remote *remote, struct printer *p, int *refusal)
 {
     uint64_t number = 0;
     struct ask a;
 
     int code = ask_plain(o, remote, METHOD_MEMBER_LIST, take_number, &number);
     if (code != 0) return code;
+    /* After the number was read, so that the check is repeated if another change comes first. */
+    if (method == METHOD_MEMBER_REMOVE || method == METHOD_MEMBER_DEMOTE)
+        *refusal = spare_check(o, (uint32_t) id_of(o, 0));
+    if (*refusal != CLI_OK) return 0;
     ask_init(&a, o, method, false);
     put(&a);
     ask_option_uint(&a, "number", number);
-    return ask_send_once(&a, remote, print_members, p);
+    return ask_send_once(&a, remote, options_given(o, FLAG_QUIET) ? NULL : print_members, p);
 }
 
 /* Of the configuration that was looked at, and of no later one: so what is sent again over a
@@ -151,13 +156,16 @@ static int change(const struct options *o, enum method method, put_fn put)
     struct buf text = { 0 };
     struct printer p = { .o = o, .text = &text };
     struct remote remote;
+    int refusal = CLI_OK;
 
     int code = remote_open(&remote, o, 0);
     if (code != 0) return ask_fail(o, code, remote.message);
     do {
-        code = change_once(o, method, put, &remote, &p);
+        code = change_once(o, method, put, &remote, &p, &refusal);
     } while (code == ERR_BAD_VERSION && clock_now_ms() < until_ms);
-    return ask_conclude(o, &remote, code, &text);
+    const int status = ask_conclude(o, &remote, code, &text);
+
+    return refusal != CLI_OK ? refusal : status;
 }
 
 static void put_id(struct ask *a)
@@ -279,9 +287,11 @@ static int change_record(const struct options *o, struct remote *remote, enum me
 static void report_removal(const struct options *o, const struct removal *r, int record_code)
 {
     if (r->never_joined) return;
-    report_note(o->command,
-                "now run `systemctl disable tidelockd` on the machine of the removed server %s",
-                o->words[0]);
+    if (!options_given(o, FLAG_QUIET)) {
+        report_note(o->command,
+                    "now run `systemctl disable tidelockd` on the machine of the removed server %s",
+                    o->words[0]);
+    }
     if (record_code != 0) {
         report_note(o->command,
                     "WARNING: the removal was not recorded (%s), so the server joins again if "

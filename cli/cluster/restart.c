@@ -225,7 +225,9 @@ static int await_back(struct restart *r, uint64_t began_ms)
 
         if (answers && p.uptime_ms <= clock_now_ms() - began_ms && p.leader != 0 &&
             p.applied >= r->applied) {
-            printf("server %u is back and runs version %s\n", p.node, p.version);
+            printf(r->o->json ? "{\"server\":%u,\"version\":\"%s\"}\n"
+                              : "server %u is back and runs version %s\n",
+                   p.node, p.version);
             return CLI_OK;
         }
         if (clock_now_ms() >= note_ms) {

@@ -77,7 +77,14 @@
       "delete archived logs in directory D that predate the oldest kept backup")            \
     X(SHARED_DIR, "shared", "D", TEXT, 0, 0,                                                \
       "keep backups and the archive in D, which all hosts mount (default: on each host)")   \
-    X(NO_START, "no-start", NULL, SWITCH, 0, 0, "only install the files, as for a restore") \
+    X(NO_START, "no-start", NULL, SWITCH, 0, 0, "install and enable, but do not start")     \
+    X(FORCE, "force", NULL, SWITCH, 0, 0, "proceed although a safety check refuses")        \
+    X(RESTORE_FROM, "from", "FILE", TEXT, 0, 0,                                             \
+      "the backup's full path on the first host (default: the newest backup)")              \
+    X(ACCEPT_LOSS, "accept-loss", NULL, SWITCH, 0, 0,                                       \
+      "continue if the archive is missing, damaged or has a gap")                           \
+    X(RESTORE_KEYS, "keys", "N,...|all", TEXT, 0, 0,                                        \
+      "also restore these keys, although they were revoked")                                \
     X(BACKUP_EVERY, "every", "MS", NUMBER, 1000, 366 * 86400000ull,                         \
       "the schedule's period, such as 1h; `doctor` warns after two missed runs")            \
     X(BACKUP_UPLOAD, "upload", "CMD", TEXT, 0, 0,                                           \

@@ -2,11 +2,13 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 
-#include "cli/auth/text_file.h"
+#include "cli/backup/offsite.h"
+#include "cli/backup/retention.h"
 #include "cli/common/report.h"
-#include "core/base/pem.h"
-#include "core/base/setting.h"
+#include "cli/deploy/settings.h"
+#include "core/tls/base64.h"
 #include "core/tls/cert_generate.h"
 
 enum { DIRECTORY_BYTES_MAX = 200 };
@@ -48,82 +50,139 @@ int host_bundle_check_directory(const struct options *o, const char *name, const
     return CLI_OK;
 }
 
-/* Copies the setting if the installer needs it. Returns true if the server needs it. */
-static bool take_setting(struct host_bundle *b, const struct setting *s)
+const char *host_bundle_peer(const struct host_bundle *b)
+{
+    return b->advertise_peer[0] != '\0' ? b->advertise_peer : b->peer;
+}
+
+/* A calendar can only repeat a period that divides an hour or a day. */
+unsigned host_bundle_backup_minutes(const struct host_bundle *b)
+{
+    char *unit;
+    const unsigned long count = strtoul(b->every, &unit, 10);
+
+    if (b->every[0] == '\0') return 60;
+    if (count == 0 || !isdigit((unsigned char) b->every[0])) return 0;
+    if (strcmp(unit, "m") == 0 && 60 % count == 0) return (unsigned) count;
+    return strcmp(unit, "h") == 0 && 24 % count == 0 ? 60 * (unsigned) count : 0;
+}
+
+bool host_bundle_uploads(const struct host_bundle *b)
+{
+    return b->upload[0] != '\0' && strcmp(b->upload, UPLOAD_OFF) != 0;
+}
+
+bool host_bundle_is_file_name(struct bytes name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        if (!isalnum(name.ptr[i]) && memchr("._-", name.ptr[i], 3) == NULL) return false;
+    }
+    return name.len > 0 && name.len <= DIRECTORY_BYTES_MAX && name.ptr[0] != '.';
+}
+
+static bool take_file(struct host_bundle *b, struct bytes value)
+{
+    const struct bytes name = bytes_cut(&value, ':');
+    struct buf content = { 0 };
+
+    buf_reserve(&content, value.len + 1);
+    const bool is_valid =
+        host_bundle_is_file_name(name) && base64_read(value, content.ptr, &content.len);
+
+    buf_put_bytes(&b->files, name);
+    buf_put_bytes(&b->files, buf_bytes(&content));
+    tls_wipe(&content);
+    return is_valid;
+}
+
+/* Returns NULL, or a description of the mistake. */
+static const char *take_setting(struct host_bundle *b, const struct setting *s,
+                                struct bytes line)
 {
     const struct {
         const char *key;
         char *value;
         bool is_for_server;
     } known[] = {
-        { "host", b->host, false },      { "backups", b->backups, false },
-        { "shared", b->shared, false },  { "administrator", b->administrator, false },
-        { "data", b->data, true },       { "archive", b->archive, true },
-        { "members", b->members, true }, { "tls", b->tls, true },
+#define X(member, key, is_for_server) { key, b->member, is_for_server },
+        HOST_BUNDLE_KEYS(X)
+#undef X
     };
+    bool is_for_server = true;
 
+    if (strcmp(s->key, "file") == 0) return take_file(b, s->value) ? NULL : "is damaged";
+    if (s->value.len >= HOST_BUNDLE_VALUE_MAX) return "is too long";
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
         if (strcmp(known[i].key, s->key) != 0) continue;
         snprintf(known[i].value, HOST_BUNDLE_VALUE_MAX, "%.*s", PRINTED(s->value));
-        return known[i].is_for_server;
+        is_for_server = known[i].is_for_server;
     }
-    return true;
-}
-
-/* Returns NULL, or a description of the mistake. */
-static const char *take_part(struct host_bundle *b, const struct pem_part *part)
-{
-    struct setting s;
-
-    if (part->label.ptr != NULL) {
-        buf_put_bytes_raw(&b->pem, part->source);
-        return NULL;
-    }
-    if (setting_read(part->text, &s) != NULL) return "expected `key = value`";
-    if (s.value.ptr != NULL && take_setting(b, &s))
-        buf_printf(&b->config, "%.*s\n", PRINTED(part->text));
+    if (is_for_server) buf_printf(&b->config, "%.*s\n", PRINTED(line));
     return NULL;
 }
 
-static int parse(const struct options *o, const char *path, struct bytes text,
+static int parse(const struct options *o, const char *name, struct bytes text,
                  struct host_bundle *b)
 {
-    struct pem_reader reader = { .rest = text };
+    struct settings each = settings_of(text);
     struct pem_part part;
-    const char *mistake = NULL;
 
-    buf_put_text(&b->config, "# Written by `tidelock deploy install`. `tidelockd --help` "
-                             "lists all keys.\n");
-    while (mistake == NULL && pem_next(&reader, &part)) mistake = take_part(b, &part);
-    if (mistake == NULL) mistake = reader.mistake;
-    if (mistake != NULL) {
-        return report_usage(o->command, "%s is not a valid bundle: line %u: %s", path,
-                            reader.line, mistake);
+    while (each.mistake == NULL && settings_next(&each))
+        each.mistake = take_setting(b, &each.at, each.line);
+    if (each.mistake != NULL) {
+        return report_usage(o->command, "%s is not a valid bundle: line %u: %s %s", name,
+                            each.reader.line, each.at.key, each.mistake);
     }
-    if (b->pem.len > 0 && b->backups[0] != '\0' && strcmp(b->tls, DEPLOY_PEM) == 0)
+    for (struct pem_reader r = { .rest = text }; pem_next(&r, &part);) {
+        if (part.label.ptr != NULL) buf_put_bytes_raw(&b->pem, part.source);
+    }
+    if (b->backups[0] != '\0' &&
+        (b->erase[0] != '\0' || (b->pem.len > 0 && strcmp(b->tls, HOST_PEM) == 0)))
         return CLI_OK;
     return report_usage(o->command,
                         "%s is not a complete bundle; pass the file HOST.bundle that "
-                        "`tidelock deploy new` wrote for this host",
-                        path);
+                        "`tidelock deploy` wrote for this host",
+                        name);
 }
 
-int host_bundle_read(const struct options *o, const char *path, struct host_bundle *b)
+static int check_backup_settings(const struct options *o, const struct host_bundle *b)
 {
-    struct buf text = { 0 };
-    int status = text_file_read(o, path, &text);
+    struct retention_rules rules = { 0 };
 
-    if (status == CLI_OK) status = parse(o, path, buf_bytes(&text), b);
+    if (b->keep[0] != '\0' && !retention_parse(b->keep, &rules))
+        return report_usage(o->command, "backup-keep must be like 24h,14d,8w, not '%s'",
+                            b->keep);
+    if (host_bundle_backup_minutes(b) == 0) {
+        return report_usage(
+            o->command,
+            "backup-every must divide an hour or a day, like 15m or 6h, not '%s'",
+            b->every);
+    }
+    if (strlen(b->download) >= OFFSITE_VALUE_MAX || strlen(b->list) >= OFFSITE_VALUE_MAX)
+        return report_usage(o->command, "`download` or `list` is too long: use a script");
+    if (strcmp(b->upload, UPLOAD_OFF) == 0 ||
+        ((b->upload[0] == '\0') == (b->download[0] == '\0') &&
+         (b->upload[0] == '\0') == (b->list[0] == '\0')))
+        return CLI_OK;
+    return report_usage(o->command, "set all of `upload`, `download` and `list`, because a "
+                                    "restore must find the uploaded backups");
+}
+
+int host_bundle_parse(const struct options *o, const char *name, struct bytes text,
+                      struct host_bundle *b)
+{
+    int status = parse(o, name, text, b);
+
     if (status == CLI_OK) status = host_bundle_check_directory(o, "data", b->data);
     if (status == CLI_OK) status = host_bundle_check_directory(o, "backups", b->backups);
     if (status == CLI_OK && b->archive[0] != '\0')
         status = host_bundle_check_directory(o, "archive", b->archive);
-    tls_wipe(&text);
-    return status;
+    return status == CLI_OK ? check_backup_settings(o, b) : status;
 }
 
 void host_bundle_fini(struct host_bundle *b)
 {
     buf_fini(&b->config);
     tls_wipe(&b->pem);
+    tls_wipe(&b->files);
 }

@@ -6,29 +6,61 @@
 #define DEPLOY_NEW_HELP                                                                     \
     "Each HOST is the IP address or DNS name of one server. The command contacts no\n"      \
     "host. It creates the directory CLUSTER with these files:\n"                            \
-    "  HOST.bundle   one server's settings, key and certificate, for `deploy install`\n"    \
+    "  HOST.bundle   everything that one host needs, for `deploy install`\n"                \
+    "  cluster.conf  the settings of all hosts, including the upload of backups\n"          \
+    "  HOST.conf     the settings of one host\n"                                            \
     "  admin.access  the access file of the first administrator\n"                          \
     "  ca.key        the CA's private key; keep it off the servers\n"                       \
     "  ca.pem        the CA certificate\n"                                                  \
-    "  cluster.conf  the settings that `deploy add` gives to later servers\n"               \
     "\n"                                                                                    \
     "The cluster requires TLS and enforces permissions from its first start. It takes\n"    \
-    "hourly backups and archives its log. Existing files are never overwritten."
+    "hourly backups and archives its log. An existing directory is never overwritten."
 
 #define DEPLOY_ADD_HELP                                                                     \
-    "Writes DIR/HOST.bundle, where DIR is the directory that `deploy new` created. The\n"   \
-    "server joins the cluster when you install the bundle. It finds the cluster at the\n"   \
-    "addresses in --servers, or else at those in DIR/admin.access."
+    "DIR is the directory that `deploy new` created. The server joins the cluster when you\n"\
+    "install DIR/HOST.bundle. It finds the cluster at the other hosts, or at --servers."
+
+#define DEPLOY_REPLACE_HELP                                                                 \
+    "When you install DIR/NEW.bundle, the new server joins, and removes the server on OLD\n"\
+    "once it can vote. If OLD still exists, DIR/OLD.bundle then erases it."
+
+#define DEPLOY_REMOVE_HELP                                                                  \
+    "Removes the host's server like `tidelock member remove`, with DIR/admin.access. If the\n"\
+    "host still exists, install DIR/HOST.bundle there: it disables the units, and deletes\n"\
+    "the host's data, keys, backups and archive. Shared directories stay."
+
+#define DEPLOY_UPDATE_HELP                                                                  \
+    "Run this command after you change DIR/cluster.conf, DIR/HOST.conf or a file in\n"      \
+    "DIR/files. Then install the bundles, which restarts the servers in turn."
+
+#define DEPLOY_CA_HELP                                                                      \
+    "Creates a new CA and new certificates. First make all clients trust DIR/ca.pem, and then\n"\
+    "install all bundles at the same time. Repeating the command creates no further CA\n"   \
+    "until DIR/admin.access no longer trusts the old one."
+
+#define DEPLOY_RESTORE_HELP                                                                 \
+    "The first host restores the newest backup and the archive, from its own directories or\n"\
+    "from off site. The other hosts join it. HOST arguments replace the list of hosts.\n"   \
+    "Data that a host still has is moved aside, unless its cluster is running.\n"           \
+    "\n"                                                                                    \
+    "--force lets the server start although it cannot check that the old hosts are down."
+
+#define DEPLOY_RECOVER_HELP                                                                 \
+    "Use this command only if a majority of the voters is permanently lost. Writes that\n"  \
+    "only the lost servers stored are lost. SURVIVOR becomes a cluster of its own, and the\n"\
+    "other hosts move their data aside and join it. HOST arguments replace those hosts."
 
 #define DEPLOY_INSTALL_HELP                                                                 \
-    "Run this command as root on the bundle's host. It writes the server's files to\n"      \
-    "/etc/tidelock, creates its directories, and enables and starts the systemd units\n"    \
-    "tidelockd and tidelock-backup.timer. On the last host of a new cluster, it also\n"     \
-    "activates admin.access and takes the first backup.\n"                                  \
+    "Run this command as root on the bundle's host; - reads the bundle from standard input.\n"\
+    "It writes the files in /etc/tidelock, enables and starts the systemd units, and takes a\n"\
+    "backup. If the settings, the certificate or the program have changed, it restarts the\n"\
+    "server like `tidelock restart`.\n"                                                     \
     "\n"                                                                                    \
-    "The command is safe to interrupt and to repeat. If a file exists with other\n"         \
-    "content, it changes nothing and exits with status 5. It waits for the server for\n"    \
-    "two minutes, or for --timeout."
+    "The command is safe to interrupt and to repeat. It exits with status 5 rather than\n"  \
+    "discard settings that were edited on the host, use another cluster's data, or create\n"\
+    "an empty cluster beside that cluster's backups. It waits for the server and the\n"     \
+    "other hosts for ten minutes, or for --timeout."
+
 /* clang-format on */
 
 #endif

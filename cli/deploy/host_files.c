@@ -3,106 +3,159 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
+#include <libgen.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <sys/file.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/auth/text_file.h"
 #include "cli/common/report.h"
-#include "cli/deploy/program.h"
+#include "cli/deploy/host_ca.h"
+#include "cli/deploy/host_contents.h"
+#include "cli/deploy/host_data.h"
+#include "cli/deploy/settings.h"
 #include "core/base/os_file.h"
 #include "core/tls/cert_generate.h"
 
-#define UNITS       "/etc/systemd/system"
-#define SERVER_UNIT UNITS "/tidelockd.service.d"
-#define TIMER_UNIT  UNITS "/tidelock-backup.timer.d"
-#define STAGED      ".new"
-#define NOT_CHANGED "; nothing was changed"
+#define STAGED ".new"
 
-/* The files get their final names in this order. */
-enum { FILE_PEM, FILE_BACKUP, FILE_SERVER_UNIT, FILE_TIMER, FILE_CONFIG, FILES };
+enum {
+    PUBLIC = 0644,
+    SECRET =
+        0640, /* root runs commands from these files, so the account must not own them */
+    PRIVATE = 0600,
+};
 
-static const char *const paths[FILES] = { DEPLOY_PEM, DEPLOY_ETC "/backup.env",
-                                          SERVER_UNIT "/deploy.conf",
-                                          TIMER_UNIT "/deploy.conf", DEPLOY_CONFIG };
+struct host_file {
+    struct file_path path;
+    mode_t mode;
+    bool is_for_server; /* a change needs a restart */
+    struct buf content;
+};
 
 struct install {
+    const struct host *host;
     const struct options *o;
     const struct host_bundle *bundle;
     uid_t uid;
     gid_t gid;
-    struct buf content[FILES]; /* empty: the file is not needed */
-    bool is_missing[FILES];
+    struct host_file *files; /* the configuration is the last */
+    size_t count, extras;    /* those from HOST_FILES are the first */
 };
 
-static int fail(const struct install *in, const char *action, const char *path)
+/* --- the list --- */
+
+static struct buf *add_file(struct install *in, const char *path, mode_t mode,
+                            bool is_for_server)
 {
-    report_note(in->o->command, "cannot %s %s: %s", action, path, strerror(errno));
-    return CLI_FAILED;
+    in->files = mem_grow(in->files, (in->count + 1) * sizeof *in->files);
+    struct host_file *f = &in->files[in->count++];
+
+    *f = (struct host_file){ .mode = mode, .is_for_server = is_for_server };
+    snprintf(f->path.text, sizeof f->path.text, "%s", path);
+    return &f->content;
 }
 
-/* --- the content --- */
-
-static void put_server_unit(struct buf *text, const struct host_bundle *b)
-{
-    buf_printf(text,
-               "[Unit]\nRequiresMountsFor=%s\nAfter=remote-fs.target\n\n"
-               "[Service]\nReadWritePaths=%s\n",
-               b->data, b->data);
-    /* The minus sign lets the server start while the archive is not mounted. */
-    if (b->archive[0] != '\0') buf_printf(text, "ReadWritePaths=-%s\n", b->archive);
-}
-
-static void put_contents(struct install *in)
+static void list_files(struct install *in)
 {
     const struct host_bundle *b = in->bundle;
+    char path[PATH_MAX];
 
-    buf_put_bytes_raw(&in->content[FILE_PEM], buf_bytes(&b->pem));
-    buf_put_bytes_raw(&in->content[FILE_CONFIG], buf_bytes(&b->config));
-    buf_printf(&in->content[FILE_BACKUP], "TIDELOCK_SERVERS=unix:%s/admin.sock\nDIR=%s\n",
-               b->data, b->backups);
-    if (b->archive[0] != '\0')
-        buf_printf(&in->content[FILE_BACKUP], "MORE=--archive %s\n", b->archive);
-    put_server_unit(&in->content[FILE_SERVER_UNIT], b);
-    if (strcmp(b->shared, "yes") == 0) return;
-    buf_put_text(
-        &in->content[FILE_TIMER],
-        "# Of jobs that overlap, only one saves a backup. With this delay, each host\n"
-        "# saves its own backups, and so prunes its own archive.\n"
-        "[Timer]\nRandomizedDelaySec=10min\n");
+    for (struct reader r = reader_of(buf_bytes(&b->files)); reader_left(&r) > 0;
+         in->extras++) {
+        const struct bytes name = read_bytes(&r, SIZE_MAX);
+
+        snprintf(path, sizeof path, HOST_FILES "/%.*s", PRINTED(name));
+        const bool is_named =
+            memmem(b->config.ptr, b->config.len, path, strlen(path)) != NULL;
+
+        buf_put_bytes_raw(add_file(in, path, SECRET, is_named), read_bytes(&r, SIZE_MAX));
+    }
+    host_put_pem(add_file(in, HOST_PEM, PRIVATE, true), b);
+    host_put_backup_config(add_file(in, HOST_BACKUP_CONFIG, SECRET, false), b);
+    host_put_job_env(add_file(in, HOST_JOB_ENV, SECRET, false), b);
+    host_put_job_dropin(add_file(in, HOST_JOB_DROPIN, PUBLIC, false), b);
+    host_put_timer_dropin(add_file(in, HOST_TIMER_DROPIN, PUBLIC, false), b);
+    host_put_server_dropin(add_file(in, HOST_SERVER_DROPIN, PUBLIC, true), b);
+    host_put_config(add_file(in, HOST_CONFIG, PUBLIC, true), b);
 }
 
 /* --- what is there already --- */
 
-static int check_file(struct install *in, int file)
+static int refuse_loss(const struct install *in, const char *path, struct bytes line)
 {
-    struct stat s;
-
-    if (in->content[file].len == 0) return CLI_OK;
-    in->is_missing[file] = lstat(paths[file], &s) != 0;
-    if (in->is_missing[file] || text_file_has(paths[file], buf_bytes(&in->content[file])))
-        return CLI_OK;
-    report_note(in->o->command,
-                "%s exists and differs from the bundle" NOT_CHANGED
-                ". To install the bundle's version, move the file away",
-                paths[file]);
+    report_note(
+        in->o->command,
+        "%s has `%.*s`, and the bundle does not" NOT_CHANGED
+        ". To keep the setting, add it to cluster.conf or HOST.conf, and run `tidelock "
+        "deploy update`. To discard it, pass --force",
+        path, PRINTED(line));
     return CLI_CONFLICT;
 }
 
-/* Rejects the data of an earlier server. If the bundle's own key is already installed, the data
- * belongs to this bundle. */
+static int check_edits(const struct install *in, struct bytes config)
+{
+    struct settings each = settings_of(config);
+
+    if (host_config_is_unedited(config)) return CLI_OK;
+    while (settings_next(&each)) {
+        if (!word_is_among(each.at.key, MEMBERSHIP_KEYS) &&
+            !settings_contain(buf_bytes(&in->bundle->config), &each.at))
+            return refuse_loss(in, HOST_CONFIG, each.line);
+    }
+    return each.mistake == NULL ? CLI_OK : refuse_loss(in, HOST_CONFIG, each.line);
+}
+
+/* Release 0.4.0 kept the directory in backup.env, which HOST_JOB_ENV overrides. */
+static int check_backup_env(const struct install *in)
+{
+    struct buf text = { 0 }, line = { 0 };
+    int status = file_read_if_exists(in->o, HOST_ETC "/backup.env", &text);
+    const struct bytes folder = settings_find(buf_bytes(&text), "dir");
+
+    if (status == CLI_OK && !file_exists(HOST_JOB_ENV) && folder.len > 0 &&
+        !bytes_equal(folder, bytes_str(in->bundle->backups))) {
+        buf_printf(&line, "backups = %.*s", PRINTED(folder));
+        status = refuse_loss(in, HOST_ETC "/backup.env", buf_bytes(&line));
+    }
+    buf_fini(&text);
+    buf_fini(&line);
+    return status;
+}
+
+static int check_data_stays(const struct install *in, struct bytes config)
+{
+    const struct bytes old = settings_find(config, "data");
+
+    if (old.len == 0 || bytes_equal(old, bytes_str(in->bundle->data)) ||
+        host_has_data(in->host))
+        return CLI_OK;
+    report_note(in->o->command,
+                "the bundle changes `data` from %.*s to an empty directory" NOT_CHANGED
+                ". Stop the server, move its files to %s, and repeat this command",
+                PRINTED(old), in->bundle->data);
+    return CLI_CONFLICT;
+}
+
+static int check_settings(const struct install *in)
+{
+    struct buf config = { 0 };
+    int status = file_read_if_exists(in->o, HOST_CONFIG, &config);
+
+    if (status == CLI_OK) status = check_edits(in, buf_bytes(&config));
+    if (status == CLI_OK) status = check_data_stays(in, buf_bytes(&config));
+    buf_fini(&config);
+    return status == CLI_OK ? check_backup_env(in) : status;
+}
+
+/* Rejects the data of an earlier server. If a key is installed, the data belongs to that key. */
 static int check_data(const struct install *in)
 {
-    char identity[HOST_BUNDLE_VALUE_MAX + 16];
-
-    snprintf(identity, sizeof identity, "%s/identity", in->bundle->data);
-    if (!in->is_missing[FILE_PEM] || options_given(in->o, FLAG_NO_START) ||
-        access(identity, F_OK) != 0) {
+    if (file_exists(HOST_PEM) || file_exists(HOST_CONFIG) || !host_has_data(in->host) ||
+        options_given(in->o, FLAG_NO_START) || in->bundle->rebuild[0] != '\0')
         return CLI_OK;
-    }
     report_note(
         in->o->command,
         "%s contains the data of an earlier server" NOT_CHANGED
@@ -110,6 +163,8 @@ static int check_data(const struct install *in)
         in->bundle->data, in->bundle->data);
     return CLI_CONFLICT;
 }
+
+/* --- directories --- */
 
 /* A new file system contains lost+found. */
 static bool is_empty(const char *path)
@@ -125,8 +180,6 @@ static bool is_empty(const char *path)
     return empty;
 }
 
-/* --- directories --- */
-
 /* Never takes a directory from another account: on a shared mount, that account is the
  * server of another host. */
 static int make_own_directory(const struct install *in, const char *path)
@@ -140,7 +193,7 @@ static int make_own_directory(const struct install *in, const char *path)
                     path, strerror(errno));
         return CLI_FAILED;
     }
-    if (stat(path, &s) != 0) return fail(in, "read", path);
+    if (stat(path, &s) != 0) return file_fail(in->o, "read", path);
     if (s.st_uid == in->uid) return CLI_OK;
     if (s.st_uid != 0 || !is_empty(path)) {
         report_note(in->o->command,
@@ -152,145 +205,144 @@ static int make_own_directory(const struct install *in, const char *path)
     }
     return chmod(path, 0700) == 0 && chown(path, in->uid, in->gid) == 0
                ? CLI_OK
-               : fail(in, "change the owner of", path);
+               : file_fail(in->o, "change the owner of", path);
 }
 
 static int make_directories(const struct install *in)
 {
     const struct host_bundle *b = in->bundle;
-    const char *const units[] = { "/etc/systemd", UNITS, SERVER_UNIT, TIMER_UNIT };
     int status = make_own_directory(in, b->data);
 
     if (status == CLI_OK) status = make_own_directory(in, b->backups);
     if (status == CLI_OK && b->archive[0] != '\0')
         status = make_own_directory(in, b->archive);
-    for (size_t i = 0; i < sizeof units / sizeof units[0] && status == CLI_OK; i++) {
-        if (mkdir(units[i], 0755) != 0 && errno != EEXIST)
-            status = fail(in, "create", units[i]);
+    (void) mkdir("/etc/systemd", 0755);
+    (void) mkdir(HOST_UNITS, 0755);
+    for (size_t i = 0; i < in->count && status == CLI_OK; i++) {
+        struct file_path copy = in->files[i].path;
+        const char *folder = dirname(copy.text);
+
+        if (mkdir(folder, 0755) != 0 && errno != EEXIST)
+            status = file_fail(in->o, "create", folder);
     }
     return status;
 }
 
 /* --- files --- */
 
-struct staged_path {
-    char text[128];
-};
-
-static struct staged_path staged(int file)
+static struct file_path staged(const struct host_file *f)
 {
-    struct staged_path p;
+    struct file_path p;
 
-    snprintf(p.text, sizeof p.text, "%s" STAGED, paths[file]);
+    snprintf(p.text, sizeof p.text, "%.4000s" STAGED, f->path.text);
     return p;
 }
 
-static int stage(const struct install *in, int file)
+static int stage(const struct install *in, const struct host_file *f)
 {
-    const struct staged_path path = staged(file);
-    const bool is_secret = file == FILE_PEM;
+    const struct file_path path = staged(f);
 
     (void) unlink(path.text);
-    if (in->content[file].len == 0) return CLI_OK;
-    const int fd =
-        open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, is_secret ? 0600 : 0644);
+    const int fd = open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, f->mode);
 
-    if (fd < 0) return fail(in, "create", path.text);
-    const bool written = (!is_secret || fchown(fd, in->uid, in->gid) == 0) &&
-                         os_write_all(fd, buf_bytes(&in->content[file])) && fsync(fd) == 0;
-    const int status = written ? CLI_OK : fail(in, "write", path.text);
+    if (fd < 0) return file_fail(in->o, "create", path.text);
+    const bool written =
+        (f->mode == PUBLIC || fchown(fd, f->mode == PRIVATE ? in->uid : 0, in->gid) == 0) &&
+        os_write_all(fd, buf_bytes(&f->content)) && fsync(fd) == 0;
+    const int status = written ? CLI_OK : file_fail(in->o, "write", path.text);
 
     close(fd);
     return status;
 }
 
-/* Prefers the server beside this program, because sudo may leave it out of PATH. */
-static void find_server(char path[PATH_MAX])
-{
-    const ssize_t len = readlink("/proc/self/exe", path, PATH_MAX - sizeof "tidelockd" - 1);
-
-    path[len > 0 ? len : 0] = '\0';
-    char *slash = strrchr(path, '/');
-
-    if (slash != NULL) strcpy(slash + 1, "tidelockd");
-    if (slash == NULL || access(path, X_OK) != 0) strcpy(path, "tidelockd");
-}
-
+/* The data that a rebuild replaces need not fit the configuration. */
 static int check_staged(const struct install *in)
 {
-    char server[PATH_MAX];
+    const struct file_path none = path_of(in->bundle->data, "none", "");
+    const int result =
+        HOST_RUN_SERVER(in->host, "--check-config", "--config", HOST_CONFIG STAGED, "--tls",
+                        HOST_PEM STAGED, "--data",
+                        in->bundle->rebuild[0] != '\0' ? none.text : in->bundle->data);
 
-    find_server(server);
-    const int result = PROGRAM_RUN(server, "--check-config", "--config",
-                                   DEPLOY_CONFIG STAGED, "--tls", DEPLOY_PEM STAGED);
-
-    if (result == 0) return CLI_OK;
-    if (result == PROGRAM_MISSING) {
-        report_note(in->o->command,
-                    "tidelockd is not installed; run the release's install.sh");
-        return CLI_FAILED;
-    }
-    return report_usage(in->o->command,
-                        "the server rejects the settings in %s; correct them, "
-                        "and repeat this command",
-                        in->o->words[0]);
+    if (result != CLI_USAGE) return result;
+    return report_usage(
+        in->o->command,
+        "the server rejects the bundle's settings" NOT_CHANGED
+        ". Correct them, run `tidelock deploy update`, and repeat this command");
 }
 
-static int publish(const struct install *in, int file)
+static bool is_installed(const struct host_file *f)
 {
-    if (!in->is_missing[file]) return CLI_OK;
-    return rename(staged(file).text, paths[file]) == 0 && os_sync_folder_of(paths[file])
+    struct stat has, gets;
+
+    return stat(f->path.text, &has) == 0 && stat(staged(f).text, &gets) == 0 &&
+           has.st_mode == gets.st_mode && has.st_uid == gets.st_uid &&
+           text_file_has(f->path.text, buf_bytes(&f->content));
+}
+
+static int publish(const struct install *in, const struct host_file *f)
+{
+    if (!file_exists(staged(f).text) || is_installed(f)) return CLI_OK;
+    const int status = f->is_for_server ? host_mark_unfinished(in->host) : CLI_OK;
+
+    if (status != CLI_OK) return status;
+    return rename(staged(f).text, f->path.text) == 0 && os_sync_folder_of(f->path.text)
                ? CLI_OK
-               : fail(in, "create", paths[file]);
+               : file_fail(in->o, "create", f->path.text);
 }
 
-static int install_files(struct install *in)
+/* The configuration may name a new file, which is harmless on its own. */
+static int stage_all(const struct install *in)
 {
-    int status = CLI_OK;
+    int status = make_directories(in);
 
-    for (int i = FILES - 1; i >= 0 && status == CLI_OK; i--) status = check_file(in, i);
+    for (size_t i = 0; i < in->count && status == CLI_OK; i++)
+        status = stage(in, &in->files[i]);
+    for (size_t i = 0; i < in->extras && status == CLI_OK; i++) {
+        if (!file_exists(in->files[i].path.text)) status = publish(in, &in->files[i]);
+    }
+    return status == CLI_OK ? check_staged(in) : status;
+}
+
+static int install_files(const struct install *in)
+{
+    bool replaces_ca = false;
+    int status = host_is_forced(in->host) ? CLI_OK : check_settings(in);
+
+    if (status == CLI_OK) status = host_ca_check(in->host, &replaces_ca);
     if (status == CLI_OK) status = check_data(in);
-    if (status == CLI_OK) status = make_directories(in);
-    for (int i = 0; i < FILES && status == CLI_OK; i++) status = stage(in, i);
-    if (status == CLI_OK) status = check_staged(in);
-    for (int i = 0; i < FILES && status == CLI_OK; i++) status = publish(in, i);
-    for (int i = 0; i < FILES; i++) (void) unlink(staged(i).text);
-    return status;
+    if (status == CLI_OK) status = stage_all(in);
+    if (status == CLI_OK && replaces_ca) status = host_ca_advance(in->host);
+    for (size_t i = 0; i + 1 < in->count && status == CLI_OK; i++)
+        status = publish(in, &in->files[i]);
+    if (status == CLI_OK && !options_given(in->o, FLAG_NO_START))
+        status = host_data_prepare(in->host, HOST_CONFIG STAGED);
+    return status == CLI_OK ? publish(in, &in->files[in->count - 1]) : status;
 }
 
-/* The lock makes two commands on one machine take turns. */
-static int install_locked(struct install *in)
-{
-    if (mkdir(DEPLOY_ETC, 0755) != 0 && errno != EEXIST)
-        return fail(in, "create", DEPLOY_ETC);
-    const int fd = open(DEPLOY_ETC, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (fd < 0) return fail(in, "open", DEPLOY_ETC);
-    const int status =
-        flock(fd, LOCK_EX) == 0 ? install_files(in) : fail(in, "lock", DEPLOY_ETC);
-
-    close(fd);
-    return status;
-}
-
-int host_files_install(const struct options *o, const struct host_bundle *b)
+int host_files_install(const struct host *h)
 {
     const struct passwd *account = getpwnam(DEPLOY_ACCOUNT);
 
     if (account == NULL) {
-        report_note(o->command,
+        report_note(h->o.command,
                     "the account `" DEPLOY_ACCOUNT "` does not exist; run the "
                     "release's install.sh, or install the package tidelock-server");
         return CLI_FAILED;
     }
-    struct install in = {
-        .o = o, .bundle = b, .uid = account->pw_uid, .gid = account->pw_gid
-    };
+    struct install in = { .host = h,
+                          .o = &h->o,
+                          .bundle = &h->bundle,
+                          .uid = account->pw_uid,
+                          .gid = account->pw_gid };
 
-    umask(022); /* the server's account must be able to read the configuration */
-    put_contents(&in);
-    const int status = install_locked(&in);
+    list_files(&in);
+    const int status = install_files(&in);
 
-    for (int i = 0; i < FILES; i++) tls_wipe(&in.content[i]);
+    for (size_t i = 0; i < in.count; i++) {
+        (void) unlink(staged(&in.files[i]).text);
+        tls_wipe(&in.files[i].content);
+    }
+    free(in.files);
     return status;
 }

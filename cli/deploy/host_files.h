@@ -1,15 +1,16 @@
-/* host_files.h -- writes a bundle's files and directories on this machine.
+/* host_files.h -- makes this machine's files and directories match a bundle.
  *
- * 1. No file is replaced. If one exists with other content, nothing is written.
- * 2. The server checks the configuration before any file gets its final name.
- * 3. tidelockd.conf appears last. The unit does not start without it, so a machine that
- *    crashes midway never runs a server with half of its settings. */
+ * 1. No setting that was edited on the host is lost, unless --force is given.
+ * 2. The server checks the configuration before any file is replaced.
+ * 3. HOST_UNFINISHED exists before a file that the server reads is replaced.
+ * 4. tidelockd.conf comes last, after the data directory is prepared. The unit does not start
+ *    without it, so a new machine that crashes midway never runs a server by mistake. */
 #ifndef CLI_DEPLOY_HOST_FILES_H
 #define CLI_DEPLOY_HOST_FILES_H
 
-#include "cli/deploy/bundle.h"
+#include "cli/deploy/host.h"
 
 /* Needs root. Prints any error, and returns the exit status. */
-int host_files_install(const struct options *o, const struct host_bundle *b);
+int host_files_install(const struct host *h);
 
 #endif

@@ -1,42 +1,41 @@
-/* install.c -- `tidelock deploy install`: installs a bundle and starts its server.
+/* install.c -- `tidelock deploy install`: makes this host match its bundle.
  *
  * Every step first checks whether it is needed, so repeating the command completes an
  * interrupted one. A new cluster forms only when all its servers run. The command therefore
- * does not wait for hosts that are down, and the last host completes the setup. */
+ * does not wait for initial hosts that are down, and the last host completes the setup. */
+#include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/auth/text_file.h"
 #include "cli/commands.h"
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
+#include "cli/common/fields.h"
 #include "cli/common/interrupt.h"
-#include "cli/common/probe.h"
 #include "cli/common/report.h"
 #include "cli/deploy/first_admin.h"
 #include "cli/deploy/host_files.h"
+#include "cli/deploy/members.h"
 #include "cli/deploy/program.h"
-#include "core/backup/last_backup.h"
-#include "core/base/errors.h"
+#include "core/base/os_file.h"
 #include "core/base/text.h"
-
-#define SEE_LOG "read `journalctl -u tidelockd`, and repeat this command"
+#include "core/tls/cert_generate.h"
 
 enum {
-    WAIT_MS = 120000,
-    PROBE_MS = 3000,
+    WAIT_MS = 600000,
+    LEADER_MS = 120000,
+    ELECTION_MS =
+        3000,        /* a server without a leader for this long is not in a mere election */
     CHECK_MS = 1000, /* between checks of the unit and of the other hosts */
-    POLL_US = 100000,
-};
-
-struct start {
-    struct options o; /* with the local server's socket */
-    struct host_bundle bundle;
-    char socket[HOST_BUNDLE_VALUE_MAX + 32];
-    bool has_systemd, was_running;
-    struct buf absent; /* a line for each host that is not running */
+    REPORT_MS = 3000, /* until the server has looked at its files again (boot_check.h) */
+    BUNDLE_BYTES_MAX = 16 << 20,
 };
 
 /* --- the host --- */
@@ -89,205 +88,357 @@ static int check_bundle(const struct options *o, const struct host_bundle *b)
     return check_host(o, b->host);
 }
 
-/* --- starting --- */
-
-static bool probe_local(const struct start *s, struct probe *p)
+static int read_bundle(const struct options *o, struct host_bundle *b)
 {
-    struct server local;
+    const bool is_piped = strcmp(o->words[0], "-") == 0;
+    struct buf text = { 0 };
+    int status = is_piped ? CLI_OK : text_file_read(o, o->words[0], &text);
 
-    *p = (struct probe){ 0 };
-    return server_parse(bytes_str(s->socket), &local) &&
-           probe_ask(p, &local, PROBE_MS) == 0;
+    if (is_piped && !os_read_all(STDIN_FILENO, &text, BUNDLE_BYTES_MAX))
+        status = file_fail(o, "read", "standard input");
+    if (status == CLI_OK)
+        status =
+            host_bundle_parse(o, is_piped ? "the input" : o->words[0], buf_bytes(&text), b);
+    tls_wipe(&text);
+    return status == CLI_OK ? check_bundle(o, b) : status;
 }
 
-static int start_units(struct start *s)
+/* Two commands on one machine take turns. The lock lasts until the process exits. */
+static int lock_host(const struct options *o)
 {
-    struct probe p;
+    umask(022); /* the server's account must be able to read the configuration */
+    if (mkdir(HOST_ETC, 0755) != 0 && errno != EEXIST)
+        return file_fail(o, "create", HOST_ETC);
+    const int fd = open(HOST_ETC, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    s->has_systemd = access("/run/systemd/system", F_OK) == 0;
-    s->was_running = probe_local(s, &p);
-    if (!s->has_systemd) {
-        if (s->was_running) return CLI_OK;
-        report_note(s->o.command,
-                    "the files are installed, but systemd is not running. Start `tidelockd "
-                    "--config " DEPLOY_CONFIG "` as the account `" DEPLOY_ACCOUNT "`, and "
-                    "repeat this command");
-        return CLI_FAILED;
-    }
-    if (PROGRAM_RUN("systemctl", "daemon-reload") == 0 &&
-        PROGRAM_RUN("systemctl", "enable", "--now", "--quiet", "tidelockd.service",
-                    "tidelock-backup.timer") == 0) {
-        return CLI_OK;
-    }
-    report_note(s->o.command, "systemctl could not start the units; " SEE_LOG);
+    return fd >= 0 && flock(fd, LOCK_EX) == 0 ? CLI_OK : file_fail(o, "lock", HOST_ETC);
+}
+
+/* --- starting and restarting --- */
+
+static int systemctl_failed(const struct host *h)
+{
+    report_note(h->o.command, "systemctl could not enable or start the units; " SEE_LOG);
     return CLI_FAILED;
 }
 
-static void note_if_absent(struct start *s, struct bytes member)
+static int enable_units(const struct host *h)
 {
+    if (!h->has_systemd || (PROGRAM_RUN("systemctl", "daemon-reload") == 0 &&
+                            PROGRAM_RUN("systemctl", "enable", "--quiet",
+                                        "tidelockd.service", "tidelock-backup.timer") == 0))
+        return CLI_OK;
+    return systemctl_failed(h);
+}
+
+static bool runs_replaced_program(const struct probe *p)
+{
+    char path[32];
+    char program[PATH_MAX] = "";
+
+    snprintf(path, sizeof path, "/proc/%u/exe", (unsigned) p->pid);
+    return strcmp(p->version, CLI_VERSION) != 0 ||
+           (readlink(path, program, sizeof program - 1) > 0 &&
+            strstr(program, " (deleted)") != NULL);
+}
+
+static bool is_part_of_quorum(const struct host *h)
+{
+    const uint64_t until_ms = clock_now_ms() + ELECTION_MS;
+    struct probe p;
+
+    while (host_probe(h, &p) && p.leader == 0 && clock_now_ms() < until_ms)
+        usleep(HOST_POLL_US);
+    return p.leader != 0 && p.members_count > 1;
+}
+
+static int restart_server(const struct host *h)
+{
+    if (!is_part_of_quorum(h)) {
+        return PROGRAM_RUN("systemctl", "restart", "tidelockd.service") == 0
+                   ? CLI_OK
+                   : systemctl_failed(h);
+    }
+    const int status = PROGRAM_RUN("/proc/self/exe", "restart", "--servers", h->socket);
+
+    if (status == CLI_OK) return CLI_OK;
+    report_note(h->o.command, "the files are installed, but the restart did not succeed; "
+                              "repeat this command when the other servers are healthy");
+    return status > 0 ? status : CLI_FAILED;
+}
+
+/* The operator may have restarted the server since the last change. */
+static bool lacks_changes(const struct probe *p)
+{
+    struct stat s;
+
+    if (stat(HOST_UNFINISHED, &s) != 0) return false;
+    const uint64_t changed_ms =
+        (uint64_t) s.st_mtim.tv_sec * 1000 + (uint64_t) s.st_mtim.tv_nsec / 1000000;
+
+    return changed_ms + CHECK_MS + p->uptime_ms >= clock_utc_ms();
+}
+
+static int start_server(const struct host *h)
+{
+    struct probe p;
+    const bool is_running = host_probe(h, &p);
+    const bool is_outdated = is_running && (lacks_changes(&p) || runs_replaced_program(&p));
+    int status = CLI_OK;
+
+    if (!h->has_systemd && (!is_running || is_outdated)) {
+        report_note(h->o.command,
+                    "the files are installed, but systemd is not running. %s `tidelockd "
+                    "--config " HOST_CONFIG "` as the account `" DEPLOY_ACCOUNT "`, and "
+                    "repeat this command",
+                    is_running ? "Restart" : "Start");
+        return CLI_FAILED;
+    }
+    if (is_outdated) status = restart_server(h);
+    if (status == CLI_OK && h->has_systemd &&
+        PROGRAM_RUN("systemctl",
+                    is_running || !file_exists(HOST_UNFINISHED) ? "start" : "restart",
+                    "tidelockd.service") != 0)
+        status = systemctl_failed(h);
+    if (status == CLI_OK && h->has_systemd &&
+        PROGRAM_RUN("systemctl", "start", "tidelock-backup.timer") != 0)
+        status = systemctl_failed(h);
+    if (status == CLI_OK) (void) unlink(HOST_UNFINISHED);
+    return status;
+}
+
+/* --- waiting --- */
+
+/* Appends a line for each initial host that is not running. */
+static bool find_absent(const struct host *h, struct buf *absent)
+{
+    char text[SERVER_TEXT_MAX];
     struct server server;
     struct probe p;
 
-    (void) bytes_cut(&member, '=');
-    if (!server_parse(text_trim(member), &server)) return;
-    if (strcmp(server.host, s->bundle.host) == 0) return;
-    strcpy(server.port, SERVER_PORT_DEFAULT);
-    if (probe_ask(&p, &server, PROBE_MS) != 0 && p.rejection == 0)
-        buf_printf(&s->absent, "  %s: %s\n", server.host, p.why);
+    for (struct bytes members = bytes_str(h->bundle.members); members.len > 0;) {
+        struct bytes member = bytes_cut(&members, ',');
+
+        (void) bytes_cut(&member, '=');
+        if (!server_parse(text_trim(member), &server) ||
+            strcmp(server.host, h->bundle.host) == 0)
+            continue;
+        strcpy(server.port, SERVER_PORT_DEFAULT);
+        if (!host_probe_other(bytes_str(server_text(&server, text)), HOST_PEM, &p) &&
+            p.rejection == 0)
+            buf_printf(absent, "  %s: %s\n", server.host, p.why);
+    }
+    return absent->len > 0;
 }
 
-static bool find_absent(struct start *s)
+static bool has_failed(const struct host *h)
 {
-    struct bytes members = bytes_str(s->bundle.members);
-
-    while (members.len > 0) note_if_absent(s, bytes_cut(&members, ','));
-    return s->absent.len > 0;
-}
-
-static bool has_failed(const struct start *s)
-{
-    return s->has_systemd &&
+    return h->has_systemd &&
            PROGRAM_RUN("systemctl", "is-active", "--quiet", "tidelockd.service") != 0;
 }
 
-/* Succeeds when the server has a leader, or when other hosts are not running yet. Those hosts
- * are listed in s->absent. */
-static int await_leader(struct start *s)
+static int report_no_leader(const struct host *h)
 {
-    const uint64_t until_ms = clock_now_ms() + s->o.timeout_ms;
+    if (interrupt_came() != 0) return CLI_FAILED;
+    report_note(
+        h->o.command,
+        "the server has not found a leader; check that the hosts can reach each other's "
+        "ports 7400 and 7401, " SEE_LOG "%s",
+        strcmp(h->bundle.rebuild, "restore") != 0
+            ? ""
+            : ". A restored server also waits while most of the old hosts are "
+              "unreachable: if they are gone, run `tidelock deploy restore --force`");
+    return CLI_NO_QUORUM;
+}
+
+/* Succeeds when the server has a leader, or when initial hosts are not running yet. */
+static int await_leader(const struct host *h, struct buf *absent)
+{
+    const uint64_t until_ms =
+        clock_now_ms() + options_number(&h->o, FLAG_TIMEOUT, LEADER_MS);
     uint64_t check_ms = clock_now_ms() + CHECK_MS;
     struct probe p;
 
-    while (!probe_local(s, &p) || p.leader == 0) {
-        if (interrupt_came() != 0) return CLI_FAILED;
-        if (clock_now_ms() >= until_ms) {
-            report_note(s->o.command,
-                        "the server has not found a leader; check that the "
-                        "hosts can reach each other's ports 7400 and 7401, " SEE_LOG);
-            return CLI_NO_QUORUM;
-        }
-        usleep(POLL_US);
+    while (!host_probe(h, &p) || p.leader == 0) {
+        if (interrupt_came() != 0 || clock_now_ms() >= until_ms) return report_no_leader(h);
+        usleep(HOST_POLL_US);
         if (clock_now_ms() < check_ms) continue;
-        if (p.node == 0 && has_failed(s)) {
-            report_note(s->o.command, "the server did not start; " SEE_LOG);
+        if (p.node == 0 && has_failed(h)) {
+            report_note(h->o.command, "the server did not start; " SEE_LOG);
             return CLI_FAILED;
         }
-        if (p.node != 0 && find_absent(s)) break;
+        if (p.node != 0 && find_absent(h, absent)) break;
         check_ms = clock_now_ms() + CHECK_MS;
     }
     return CLI_OK;
 }
 
-/* --- completing the cluster --- */
-
-static int find_backup(const struct start *s, struct remote *remote, bool *has_backup)
+static int await_vote(const struct host *h)
 {
-    const int code =
-        ask_about(&s->o, remote, METHOD_STAT, bytes_str(BACKUP_LAST), NULL, NULL);
+    struct found_member m;
+    int status;
 
-    *has_backup = code == 0;
-    return code == ERR_NO_NODE ? 0 : code;
+    while ((status = members_find(&h->o, host_bundle_peer(&h->bundle), &m)) == CLI_OK &&
+           m.is_joining) {
+        if (host_may_wait(h)) continue;
+        report_note(h->o.command,
+                    "the server is still copying the data; repeat this command");
+        return CLI_UNREACHABLE;
+    }
+    return status;
 }
 
-static int take_backup(const struct start *s)
+static void on_status(void *faults, const msgpack_object *result)
 {
-    if (!s->has_systemd) {
-        report_note(s->o.command,
+    *(bool *) faults = field_uint(result, "boot_faults") != 0 ||
+                       field_bytes(result, "start_error").len > 0;
+}
+
+/* Otherwise `tidelock doctor` could still report what this command has just repaired. */
+static void await_report(const struct host *h)
+{
+    const uint64_t until_ms = clock_now_ms() + REPORT_MS;
+    struct server local;
+    bool has_faults = server_parse(bytes_str(h->socket), &local);
+
+    while (has_faults &&
+           ask_one_server(&local, METHOD_STATUS, REPORT_MS, on_status, &has_faults) == 0 &&
+           has_faults && clock_now_ms() < until_ms)
+        usleep(HOST_POLL_US);
+}
+
+/* --- completing the cluster --- */
+
+/* It shows that this host's job works, and gives a new server's archive a backup to start from. */
+static int take_backup(const struct host *h)
+{
+    if (!h->has_systemd) {
+        report_note(h->o.command,
                     "without systemd, schedule `tidelock backup save --dir %s` "
-                    "yourself (docs/operations/backup-restore.md)",
-                    s->bundle.backups);
+                    "yourself (docs/operations/deploy.md#use-your-own-tools)",
+                    h->bundle.backups);
         return CLI_OK;
     }
     if (PROGRAM_RUN("systemctl", "start", "tidelock-backup.service") == 0) return CLI_OK;
-    report_note(s->o.command, "the backup failed; read `journalctl -u tidelock-backup`, "
+    report_note(h->o.command, "the backup failed; read `journalctl -u tidelock-backup`, "
                               "and repeat this command");
     return CLI_FAILED;
 }
 
-static int complete_cluster(const struct start *s)
+static int create_administrator(const struct host *h)
 {
-    const char *hash = s->bundle.administrator;
+    struct buf nothing = { 0 };
     struct remote remote;
-    bool has_backup = false;
-    int code = remote_open(&remote, &s->o, SESSION_TIMEOUT_DEFAULT_MS);
+    const int code = remote_open(&remote, &h->o, SESSION_TIMEOUT_DEFAULT_MS);
 
-    if (code != 0) return ask_fail(&s->o, code, remote.message);
-    if (hash[0] != '\0') code = first_admin_create(&s->o, &remote, hash);
-    if (code == 0) code = find_backup(s, &remote, &has_backup);
-    const int status = code == 0 ? CLI_OK : ask_fail(&s->o, code, remote.message);
+    if (code != 0) return ask_fail(&h->o, code, remote.message);
+    return ask_conclude(&h->o, &remote,
+                        first_admin_create(&h->o, &remote, h->bundle.administrator),
+                        &nothing);
+}
 
-    remote_close(&remote);
-    /* The archive of a server that has just joined does not reach back to earlier backups. */
-    return status != CLI_OK || (has_backup && s->was_running) ? status : take_backup(s);
+static int complete_cluster(const struct host *h)
+{
+    const struct host_bundle *b = &h->bundle;
+    int status = b->administrator[0] != '\0' ? create_administrator(h) : CLI_OK;
+
+    if (status == CLI_OK) status = await_vote(h);
+    if (status == CLI_OK && b->replaces[0] != '\0')
+        status = members_remove(&h->o, b->replaces);
+    return status == CLI_OK ? take_backup(h) : status;
 }
 
 /* --- the command --- */
 
-static int print_state(const struct start *s, const char *state, const char *sentences)
+static int print_state(const struct host *h, const char *state, const char *sentences,
+                       struct bytes details)
 {
     struct buf text = { 0 };
 
-    if (s->o.json) {
+    if (h->o.json) {
         buf_printf(&text, "{\"state\":\"%s\"}\n", state);
     } else {
         buf_put_text(&text, sentences);
-        buf_put_bytes_raw(&text, buf_bytes(&s->absent));
+        buf_put_bytes_raw(&text, details);
     }
-    return report_print(s->o.command, &text);
+    return report_print(h->o.command, &text);
 }
 
 /* Root needs no key on the socket, and shows the server's certificate to the other hosts. */
-static void use_local_server(struct start *s)
+static void use_local_server(struct host *h)
 {
-    snprintf(s->socket, sizeof s->socket, "unix:%s/admin.sock", s->bundle.data);
-    s->o.servers = s->socket;
-    s->o.timeout_ms = (uint32_t) options_number(&s->o, FLAG_TIMEOUT, WAIT_MS);
-    s->o.given |= FLAG_BIT(TIMEOUT); /* so that requests wait for an election */
+    snprintf(h->socket, sizeof h->socket, "unix:%s/admin.sock", h->bundle.data);
+    h->has_systemd = file_exists(HOST_SYSTEMD);
+    h->until_ms = clock_now_ms() + options_number(&h->o, FLAG_TIMEOUT, WAIT_MS);
+    h->o.servers = h->socket;
     unsetenv("TIDELOCK_ACCESS");
-    setenv("TIDELOCK_TLS", DEPLOY_PEM, 1);
+    setenv("TIDELOCK_TLS", HOST_PEM, 1);
 }
 
-static int start(struct start *s)
+static int run_server(struct host *h)
 {
-    use_local_server(s);
-    int status = start_units(s);
+    struct buf absent = { 0 };
+    int status = start_server(h);
 
-    if (status == CLI_OK) status = await_leader(s);
-    if (status != CLI_OK) return status;
-    if (s->absent.len > 0) {
-        return print_state(
-            s, "waiting",
-            "The server is running, and waits for the hosts below.\n"
-            "Next, install their bundles. If you have done so, open the ports "
-            "7400 and 7401, and repeat this command.\n");
+    if (status == CLI_OK) status = await_leader(h, &absent);
+    h->o.timeout_ms = (uint32_t) options_number(&h->o, FLAG_TIMEOUT, LEADER_MS);
+    h->o.given |= FLAG_BIT(TIMEOUT); /* so that requests wait for an election */
+    if (status == CLI_OK && absent.len == 0) status = complete_cluster(h);
+    if (status == CLI_OK) await_report(h);
+    if (status == CLI_OK && absent.len > 0) {
+        status =
+            print_state(h, "waiting",
+                        "The server is running, and waits for the hosts below.\n"
+                        "Next, install their bundles. If you have done so, open the ports "
+                        "7400 and 7401, and repeat this command.\n",
+                        buf_bytes(&absent));
+    } else if (status == CLI_OK) {
+        status = print_state(
+            h, "ready",
+            "The server is running, and the cluster is ready. You can delete this "
+            "copy of the bundle.\n"
+            "Next, run `tidelock doctor` here, or on your own machine with --access "
+            "CLUSTER/" DEPLOY_ACCESS_FILE ".\n",
+            BYTES_LIT(""));
     }
-    status = complete_cluster(s);
+    buf_fini(&absent);
+    return status;
+}
+
+static int install(struct host *h)
+{
+    int status = lock_host(&h->o);
+
+    if (status == CLI_OK) status = host_files_install(h);
+    if (status == CLI_OK) status = enable_units(h);
     if (status != CLI_OK) return status;
-    return print_state(
-        s, "ready",
-        "The server is running, and the cluster is ready. You can delete this "
-        "copy of the bundle.\n"
-        "Next, run `tidelock doctor` here, or on your own machine with --access "
-        "CLUSTER/" DEPLOY_ACCESS_FILE ".\n");
+    if (!options_given(&h->o, FLAG_NO_START)) return run_server(h);
+    struct probe p;
+
+    if (!host_probe(h, &p)) (void) unlink(HOST_UNFINISHED);
+    return print_state(h, "installed",
+                       "The files are installed, and the units are enabled. To start the "
+                       "server, repeat this command without --no-start.\n",
+                       BYTES_LIT(""));
+}
+
+static int erase(struct host *h)
+{
+    const int status = host_erase(h);
+
+    if (status != CLI_OK) return status;
+    return print_state(h, "erased", "This host no longer has a server.\n", BYTES_LIT(""));
 }
 
 int command_deploy_install(const struct options *o)
 {
-    struct start *s = mem_zalloc(sizeof *s);
-    int status = host_bundle_read(o, o->words[0], &s->bundle);
+    struct host *h = mem_zalloc(sizeof *h);
+    int status = read_bundle(o, &h->bundle);
 
-    s->o = *o;
-    if (status == CLI_OK) status = check_bundle(o, &s->bundle);
-    if (status == CLI_OK) status = host_files_install(o, &s->bundle);
-    if (status == CLI_OK && options_given(o, FLAG_NO_START)) {
-        status = print_state(s, "installed",
-                             "The files are installed. To start the server, repeat this "
-                             "command without --no-start.\n");
-    } else if (status == CLI_OK) {
-        status = start(s);
-    }
-    host_bundle_fini(&s->bundle);
-    buf_fini(&s->absent);
-    free(s);
+    h->o = *o;
+    use_local_server(h);
+    if (status == CLI_OK) status = h->bundle.erase[0] != '\0' ? erase(h) : install(h);
+    host_bundle_fini(&h->bundle);
+    free(h);
     return status;
 }

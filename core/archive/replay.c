@@ -233,6 +233,15 @@ int replay_advance(struct archive_replay *r)
     return code == 0 ? expect_reached(r) : code;
 }
 
+/* Digits beyond milliseconds are dropped, so the result is never later than the text. */
+static const char *read_fraction(const char *text, int64_t *ms)
+{
+    const size_t digits = text[0] == '.' ? strspn(text + 1, "0123456789") : 0;
+
+    for (size_t i = 0; i < 3; i++) *ms = *ms * 10 + (i < digits ? text[i + 1] - '0' : 0);
+    return digits == 0 ? text : text + 1 + digits;
+}
+
 bool replay_parse_time(const char *text, int64_t *time_ms)
 {
     static const char *const forms[] = { "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M",
@@ -242,11 +251,13 @@ bool replay_parse_time(const char *text, int64_t *time_ms)
         struct tm utc = { 0 }, zone = { 0 };
         const char *end = strptime(text, forms[i], &utc);
         const int day = utc.tm_mday;
+        int64_t ms = 0;
 
+        if (end != NULL && strchr(forms[i], 'S') != NULL) end = read_fraction(end, &ms);
         if (end != NULL && *end == 'Z') end++;
         else if (end != NULL && *end != '\0') end = strptime(end, "%z", &zone);
         if (end == NULL || *end != '\0') continue;
-        *time_ms = ((int64_t) timegm(&utc) - zone.tm_gmtoff) * 1000;
+        *time_ms = ((int64_t) timegm(&utc) - zone.tm_gmtoff) * 1000 + ms;
         return *time_ms > 0 &&
                utc.tm_mday == day; /* timegm() turns 30 February into March */
     }

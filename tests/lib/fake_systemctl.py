@@ -49,6 +49,8 @@ class Unit:
         for path in filter(os.path.exists, (p.lstrip("-") for p in self.all("EnvironmentFile"))):
             with open(path, encoding="utf-8") as file:
                 lines += file.read().splitlines()
+        lines = [re.sub(r'="(.*)"$', lambda quoted: "=" + re.sub(r"\\(.)", r"\1", quoted[1]), line)
+                 for line in lines]
         return dict((line.split("=", 1) for line in lines), PATH="/usr/sbin:/usr/bin")
 
     def command(self):

@@ -123,7 +123,7 @@ class FaultyCluster:
             self.command(*words).wait()
             listed = self.listed()
             return bool(listed) and member.relay.address not in listed
-        member.leaving, words = True, ("member", "remove", str(member.relay.node))
+        member.leaving, words = True, ("member", "remove", str(member.relay.node), "--force")
         first_attempt = self.command(*words)
         self.disturb()
         first_attempt.wait()

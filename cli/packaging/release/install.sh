@@ -22,6 +22,7 @@ install_files() {
         target=$prefix/$file mode=644
         case $file in bin/*) mode=755 ;; esac
         [ -d "${target%/*}" ] || mkdir -p "${target%/*}"
+        ! cmp -s "$release/$file" "$target" || continue # a new file would cause a restart
         cp "$release/$file" "$target.new"
         chmod "$mode" "$target.new"
         mv -f "$target.new" "$target"
@@ -44,6 +45,7 @@ create_account() {
 
 case ${1:-} in
 -h | --help) exec sed -n '2,5s/^# //p' "$0" ;;
+-) ;;
 -*) fail "unknown option $1: the first argument is a bundle, and the prefix is always $prefix" ;;
 ?*) [ -e "$1" ] || fail "the bundle $1 does not exist: create it with \`tidelock deploy new\`, and copy it here" ;;
 esac
@@ -58,7 +60,7 @@ id tidelock >/dev/null 2>&1 || create_account
 echo "Installed $version in $prefix."
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload
-    if systemctl --quiet is-active tidelockd; then
+    if [ $# = 0 ] && systemctl --quiet is-active tidelockd; then
         echo "The running server keeps its version. On each server in turn, run: sudo $prefix/bin/tidelock restart"
     fi
 fi

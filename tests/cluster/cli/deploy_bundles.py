@@ -1,9 +1,11 @@
-"""deploy_bundles.py -- `deploy new` and `deploy add` write all files or none, and replace none.
+"""deploy_bundles.py -- the `deploy` commands derive the right bundles from a cluster's directory.
 
 No server runs. docs/deploy_page.py installs bundles.
 """
 import os
+import re
 import resource
+import shutil
 import signal
 import subprocess
 import sys
@@ -85,10 +87,91 @@ def an_existing_directory_is_never_changed():
 def an_added_host_can_only_join():
     answers("deploy", "add", "prod", "db4")
     answers("deploy", "add", "prod", "db5", "--servers", "db4")
-    assert "\njoin = 10.0.0.1:7400, db2.example:7400, [fd00::3]:7400\n" in files()["db4.bundle"]
+    same(setting("db4", "join"),
+         "10.0.0.1:7400, db2.example:7400, db5:7400, [fd00::3]:7400", "join")
     assert "\njoin = db4:7400\n" in files()["db5.bundle"]
     for key in ("members", "bootstrap", "administrator"):
         assert "\n%s =" % key not in files()["db4.bundle"], key
+
+
+def setting(host, key):
+    found = re.findall(r"(?m)^%s = (.*)$" % key, read("prod/%s.bundle" % host))
+    assert len(found) <= 1, found
+    return "".join(found)
+
+
+def append(name, text):
+    with open("prod/" + name, "a", encoding="utf-8") as file:
+        file.write(text)
+
+
+@rule
+def a_setting_of_a_host_overrides_that_of_the_cluster_and_keeps_the_key():
+    key = read("prod/db4.bundle").split("-----BEGIN", 1)[1]
+    append("cluster.conf", "zone = a\n")
+    append("db4.conf", "zone = b\narchive =\n")
+    answers("deploy", "update", "prod")
+    same([setting("db4", "zone"), setting("db5", "zone"), setting("db4", "archive")],
+         ["b", "a", ""], "the settings")
+    assert read("prod/db4.bundle").endswith(key)
+
+
+@rule
+def an_invalid_setting_changes_no_bundle():
+    good = read("prod/db5.conf")
+    for line, part in (("upload = cat", "set all of"), ("backup-every = 7m", "must divide"),
+                       ("backup-keep = x", "backup-keep"), ("names = a b", "not a DNS name"),
+                       ("oops", "db5.conf, line")):
+        append("db5.conf", line + "\n")
+        append("db4.conf", "# a comment\n")
+        before = files()
+        fails(USAGE, part, "deploy", "update", "prod")
+        same(files(), before, "the files")
+        os.truncate("prod/db5.conf", len(good))
+
+
+@rule
+def after_a_replacement_no_bundle_can_create_a_cluster():
+    answers("deploy", "replace", "prod", "db2.example", "db6")
+    same([setting("db6", "replaces"), setting("10.0.0.1", "bootstrap")], ["db2.example:7401", ""],
+         "the settings")
+    assert "db2" not in read("prod/admin.access") + setting("10.0.0.1", "join")
+    assert "BEGIN" not in read("prod/db2.example.bundle")
+    fails(4, "not a host", "deploy", "replace", "prod", "db7", "db6")
+
+
+@rule
+def the_ca_is_replaced_once_until_the_old_one_is_dropped():
+    shutil.copy("prod/ca.key", "old.key")
+    answers("deploy", "ca", "prod")
+    before = files()
+    same(cli("deploy", "ca", "prod")[0], OK, "the same command")
+    same(files(), before, "the files")
+    assert read("prod/ca.pem") in read("prod/db4.bundle") and read("prod/ca.pem") not in read(
+        "old.key")
+    cli("cert", "trust", "--only", "prod/ca.pem", "prod/admin.access")
+    answers("deploy", "ca", "prod")
+    same(len(setting("db4", "retired-cas").split()), 2, "the retired CAs")
+    os.replace("old.key", "prod/ca.key")
+    fails(CONFLICT, "does not trust the CA", "deploy", "update", "prod")
+
+
+@rule
+def a_directory_without_host_files_keeps_the_edits_of_its_bundles():
+    """Release 0.4.0 wrote such directories."""
+    shutil.rmtree("prod")
+    answers(*NEW)
+    for host in NEW[3:]:
+        os.remove("prod/%s.conf" % host)
+    append("10.0.0.1.bundle", "zone = edited\n")
+    append("cluster.conf", "log-level = warn\n")
+    answers("deploy", "update", "prod")
+    same([setting("10.0.0.1", key) for key in ("zone", "log-level", "id")], ["edited", "warn", "1"],
+         "the settings")
+    for host in NEW[3:]:
+        os.remove("prod/%s.conf" % host)
+        os.remove("prod/%s.bundle" % host)
+    same(len(answers("deploy", "update", "prod")["bundles"]), 3, "the hosts of admin.access")
 
 
 run()

@@ -154,8 +154,8 @@ def the_config_node_lists_the_members_and_reports_changes():
     before = owner.get("/zookeeper/config", True).decode()
     assert re.fullmatch(r"(server\.[123]=127\.0\.0\.1:\d+:0:participant\n){3}version=\w+", before)
     seen = owner.zxid
-    subprocess.run([TIDELOCK, "member", "remove", str(others[1]), "--servers", cluster.servers],
-                   check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([TIDELOCK, "member", "remove", str(others[1]), "--force", "--servers",
+                    cluster.servers], check=True, stdout=subprocess.DEVNULL)
     after = wait_for(lambda: owner.get("/zookeeper/config").decode().replace(before, ""),
                      "the node changes")
     same(owner.events, [(DATA_CHANGED, "/zookeeper/config")])

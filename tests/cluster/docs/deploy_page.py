@@ -1,21 +1,22 @@
-"""deploy_page.py -- the deploy page leads from the tarball to a secured cluster with backups.
+"""deploy_page.py -- `tidelock deploy` sets up, changes and rebuilds a cluster as the manual says.
 
 Method: the page's commands are typed as printed, on machines that have nothing of Tidelock
 (tests/lib/packaged_machines.py). The first host has a disk at /var/lib/tidelock. The rules are
-consecutive steps.
+consecutive steps. operations_manual.py has the procedures that run under load.
 """
 import json
 import os
-import platform
 import re
 import subprocess
 import sys
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 import machines  # noqa: E402
 from packaged_machines import Machine, Site  # noqa: E402
 from tidelock import BIN, begin, rule, run, same, wait_for  # noqa: E402
+from typed_manual import Operator, blocks, fails  # noqa: E402
 
 ROOT = os.path.join(HERE, "../../..")
 WHY = machines.missing()
@@ -27,55 +28,38 @@ begin(900)
 
 CONFLICT, USAGE = 5, 2
 FILES = "find /etc/tidelock /etc/systemd/system/tidelock* -type f -printf '%p %i %T@\\n' | sort"
+RCLONE = """#!/bin/sh -e
+test -r "$2"; name=/archive/offsite/${4#*/}
+case $3 in rcat) rm -f "$name"; cat >"$name" ;; cat) cat "$name" ;; lsf) ls /archive/offsite ;; esac
+"""
+
+
+def new_host(number):
+    host = Machine(site, number)
+    machines.write(host.root + "/usr/bin/rclone", RCLONE, 0o755)
+    return host
+
+
 site = Site()
 own = Machine(site, 50)
-hosts = {number: Machine(site, number) for number in (1, 2, 3)}
+hosts = {number: new_host(number) for number in (1, 2, 3)}
+operator, facts = Operator(own, hosts), {}
+type_line, check_doctor = operator.type_line, operator.check_doctor
 subprocess.run([sys.executable, "-B", ROOT + "/cli/packaging/release/pack.py", "--tarball",
                 os.path.dirname(BIN), own.root + "/root/work"], check=True,
                stdout=subprocess.DEVNULL)
 
-
-def blocks(heading, page="deploy.md"):
-    with open(os.path.join(ROOT, "docs/operations", page), encoding="utf-8") as file:
-        section = file.read().split("# " + heading + "\n")[1].split("\n##")[0]
-    section = section.replace("x86_64", platform.machine())
-    return re.findall(r"```console\n(.*?)\n```", section, re.S)
-
-
-def type_line(line):
-    remote = re.fullmatch(r"ssh root@10\.0\.0\.(\d) (.*)", line)
-    return hosts[int(remote[1])].do(remote[2]) if remote else own.do(line)
-
-
-STEPS = blocks("Set up three hosts")[0].splitlines()
+STEPS = blocks("deploy.md", "Set up three hosts")[0].splitlines()
 UNPACK, PREPARE, COPY, INSTALL, DOCTOR = STEPS[0], STEPS[1], STEPS[2:5], STEPS[5:8], STEPS[8]
 TIDELOCK = PREPARE.split()[0]
 INSTALLER = INSTALL[0].split()[2]
-ADMIN = "export TIDELOCK_ACCESS=prod/admin.access PATH=$PWD/%s:$PATH\n" % os.path.dirname(TIDELOCK)
+ADMIN = "export TIDELOCK_ACCESS=prod/admin.access\n"
+UPDATE = blocks("deploy.md", "Change a setting")[0].splitlines()
+DIRECTORY = "/var/lib/tidelock-backup"
 
 
-def on(number, line):
-    """The same command for another host."""
-    return re.sub(r"10\.0\.0\.\d", "10.0.0.%d" % number, line)
-
-
-def fails(machine, script, status, words):
-    result = machine.run(script)
-    same((result[0], words in result[1]), (status, True), script + "\n" + result[1])
-
-
-def check_doctor(command):
-    """A busy test machine can delay a disk or a server, which `doctor` rightly reports."""
-    seen = []
-
-    def passes():
-        status, output = own.run(command + " -o json")
-        seen[:] = re.findall(r'"level":"(?:warn|bad)[^}]*', output) or [output]
-        return status == 0 or (status == 1 and all("disk_latency" in line for line in seen))
-    try:
-        wait_for(passes, "doctor passes", 60)
-    except AssertionError as error:
-        raise AssertionError(seen) from error
+def doctor_reports(words):
+    wait_for(lambda: words in own.run(DOCTOR)[1], "doctor reports: " + words, 30)
 
 
 def server_process(host):
@@ -97,6 +81,7 @@ def the_page_has_at_most_ten_simple_commands():
 def one_command_writes_the_bundles_and_prints_the_prometheus_settings():
     type_line(UNPACK)
     own.do("rm -r tidelock-*/share/doc tidelock-*/share/man")  # their copies cost most of the time
+    own.do("ln -s $PWD/%s /usr/local/bin" % TIDELOCK)
     printed = type_line(PREPARE)
     assert '["10.0.0.1:7402", "10.0.0.2:7402", "10.0.0.3:7402"]' in printed, printed
     for line in COPY:
@@ -144,8 +129,8 @@ def an_interrupted_installation_is_completed_by_repeating_it():
                 "cd /etc/tidelock; mv tidelockd.conf tidelockd.conf.new\n"
                 "systemctl start tidelockd; ! systemctl is-active tidelockd")
     assert "10.0.0.3" in type_line(INSTALL[1])
-    same(hosts[2].do("ls /etc/tidelock").split(), ["backup.env", "server.pem", "tidelockd.conf"],
-         "the files")
+    same(hosts[2].do("ls /etc/tidelock").split(),
+         ["backup.conf", "deploy.env", "server.pem", "tidelockd.conf"], "the files")
 
 
 @rule
@@ -163,7 +148,7 @@ def the_last_host_completes_the_cluster_without_a_restart():
 
 @rule
 def the_administrator_creates_users():
-    own.do(ADMIN + blocks("Create users", "security.md")[0])
+    own.do(ADMIN + blocks("security.md", "Create users")[0])
     own.do(ADMIN + "tidelock create /apps/web/colour blue --parents --access web.access")
 
 
@@ -178,33 +163,117 @@ def repeating_every_command_changes_nothing():
 
 
 @rule
-def an_edited_configuration_is_kept_until_it_is_moved_away():
+def settings_that_were_edited_on_a_host_are_not_discarded_unasked():
     install = "tidelock deploy install 10.0.0.1.bundle"
+    hosts[1].do("echo KEEP=48h >/etc/tidelock/backup.env; " + install)
     hosts[1].do("echo 'zone = a' >>/etc/tidelock/tidelockd.conf")
-    fails(hosts[1], install, CONFLICT, "tidelockd.conf exists")
-    hosts[1].do("mv /etc/tidelock/tidelockd.conf edited; grep zone edited; " + install)
+    fails(hosts[1], install, CONFLICT, "has `zone = a`")
+    doctor_reports("other settings than those in its configuration file")
+
+
+@rule
+def a_changed_setting_restarts_only_the_servers_that_read_it():
+    before = [server_process(host) for host in hosts.values()]
+    own.do("echo 'zone = a' >>prod/10.0.0.1.conf; echo '[offsite]' >rclone.conf")
+    own.do("mkdir -m 777 /archive/offsite; echo 'backup-every = 30m' >>prod/cluster.conf")
+    own.do("cat >>prod/cluster.conf <<'END'\n%s\nEND"
+           % blocks("backup-restore.md", "Upload backups", "ini")[0])
+    operator.type(blocks("backup-restore.md", "Upload backups")[0])
+    operator.type(UPDATE[:2])
+    fails(hosts[2], "systemctl start tidelock-backup || ! echo not uploaded", 1, "not uploaded")
+    doctor_reports("later run failed")
+    operator.type(UPDATE[2:])
+    same([old == server_process(host) for old, host in zip(before, hosts.values())],
+         [False, True, True], "which servers kept running")
+    own.do("cp -r prod founding; ls /archive/offsite/prod-*.backup.age")
+    check_doctor()
+
+
+@rule
+def doctor_reports_what_a_reboot_would_break():
+    for command, words in (("systemctl disable tidelockd", "does not start when its host boots"),
+                           ("systemctl disable tidelock-backup.timer", "takes no backups"),
+                           ("echo x >/etc/tidelock/server.pem", "could not start again: tls")):
+        hosts[2].do(command)
+        doctor_reports(words)
+    type_line(UPDATE[2])
+    check_doctor()
+
+
+@rule
+def a_bundle_of_another_cluster_is_refused():
+    own.do("mkdir other; cd other; tidelock deploy new prod 10.0.0.1")
+    fails(*operator.remote(UPDATE[1].replace("<", "<other/")), CONFLICT, "another cluster")
+
+
+@rule
+def a_new_program_is_installed_with_a_restart():
+    before = server_process(hosts[1])
+    hosts[1].do("cd /usr/local/bin; cp tidelockd old; echo >>old; mv old tidelockd")
+    operator.type(blocks("upgrading.md", "Upgrade a cluster")[0])
+    assert server_process(hosts[1]) != before
 
 
 @rule
 def a_lost_host_is_rebuilt_from_its_bundle():
+    fails(own, "tidelock deploy remove prod 10.0.0.1", CONFLICT, "one failure would cause")
     hosts[3].destroy()
-    hosts[3] = Machine(site, 3)
-    type_line(COPY[2])
-    type_line(INSTALL[2])
-    wait_for(lambda: hosts[3].run("tidelock get /apps/web/colour --any")[0] == 0, "the data", 60)
+    hosts[3] = new_host(3)
+    operator.type([COPY[2], INSTALL[2]])
+    same(hosts[3].do("tidelock get /apps/web/colour").strip(), "blue", "the data")
     wait_for_voters(3)
 
 
 @rule
-def a_host_is_replaced():
-    hosts.pop(2).destroy()
-    hosts[4] = Machine(site, 4)
-    for line in "\n".join(blocks("Add or replace a host")).splitlines():
-        type_line(line)
-    wait_for(lambda: sorted(re.findall(r"10\.0\.0\.(\d)", type_line(line))) == ["1", "3", "4"],
-             "the last command finds the new hosts, also on a follower that lagged")
-    hosts[4].do("tidelock backup verify /var/lib/tidelock-backup/*.backup")  # its archive's base
-    check_doctor(DOCTOR)
+def a_host_is_added_and_uploads_its_backups():
+    before = len(os.listdir(site.folder + "/archive/offsite"))
+    hosts[4] = new_host(4)
+    operator.type(blocks("membership.md", "Add a server")[0])
+    same(hosts[4].do("tidelock member list").count("voter"), 4, "the voters")
+    assert len(os.listdir(site.folder + "/archive/offsite")) > before
+
+
+@rule
+def a_new_host_restores_a_subtree_and_a_user_from_the_uploads():
+    own.do(ADMIN + "tidelock set /apps/web/colour good")
+    facts["time"] = own.do("date -u +%FT%T.%3NZ").strip()
+    own.do(ADMIN + "tidelock delete /apps/web --recursive; tidelock user remove web")
+    hosts[1].do("tidelock restart; systemctl start tidelock-backup")  # a restart writes the archive
+    hosts[4].do("systemctl stop tidelockd; rm -f /var/lib/tidelock-*/*.archive %s/*" % DIRECTORY)
+    hosts[4].do("systemctl start tidelockd; scp root@10.0.0.50:/root/work/prod/backup.key /root")
+    wait_for(lambda: hosts[4].run("tidelock get /")[0] == 0, "the server is back", 60)
+    listing, subtree = blocks("backup-restore.md", "Restore a subtree")[0].splitlines()
+    assert "off site only" in hosts[4].do(listing)
+    subtree, user = (line.replace("2026-01-31T14:04:59Z", facts["time"]) + " --yes"
+                     for line in (subtree, blocks("backup-restore.md", "Restore a user")[0]))
+    hosts[4].do(subtree)
+    assert "stays revoked" in hosts[4].do(user.replace("--keys all", ""))
+    assert "/apps/web" in hosts[4].do("tidelock user list web")
+    fails(own, "tidelock get /apps/web/colour --access web.access", 1, "bad_key")
+    fails(hosts[4], user.replace("all", "99"), 4, "names a key")
+    hosts[4].do(user)
+    same(own.do("tidelock get /apps/web/colour --access web.access").strip(), "good", "the data")
+
+
+@rule
+def a_healthy_server_is_not_removed_while_another_is_down():
+    hosts[3].do("systemctl stop tidelockd")
+    fails(own, "tidelock deploy remove prod 10.0.0.4", CONFLICT, "server 3 is down")
+    hosts[3].do("systemctl start tidelockd")
+    check_doctor()
+
+
+@rule
+def a_removed_host_is_erased_and_can_be_added_again():
+    remove, erase = blocks("membership.md", "Remove a server")[0].splitlines()
+    operator.type([remove, remove, erase, erase, "cp prod/10.0.0.4.bundle eraser"])
+    hosts[4].do("! systemctl is-enabled tidelockd || exit; ! ls -d /etc/tidelock /var/lib/tidelock*"
+                " | grep ^/")
+    operator.type(blocks("membership.md", "Add a server")[0])
+    fails(*operator.remote(erase.replace("prod/10.0.0.4.bundle", "eraser")), CONFLICT,
+          "still a member")
+    type_line(remove)
+    hosts.pop(4).destroy()
 
 
 @rule
@@ -212,53 +281,54 @@ def a_revoked_first_key_stays_revoked():
     hosts[1].do("tidelock user remove administrator")
     type_line(INSTALL[0])
     assert "administrator" not in hosts[1].do("tidelock user list")
+    hosts[1].do("tidelock user add ann --admin; scp ann.access root@10.0.0.50:")
+    own.do("mv ann.access prod/admin.access")
+
+
+def lose_hosts(*numbers):
+    for number in numbers:
+        hosts[number].destroy()
+    hosts.update({number: new_host(number) for number in numbers})
 
 
 @rule
-def all_hosts_are_rebuilt_from_their_bundles_and_a_backup():
-    hosts[1].do("tidelock backup save saved; scp saved root@10.0.0.50:")
-    for host in hosts.values():
-        host.destroy()
-    hosts.update({number: Machine(site, number) for number in hosts})
-    copy, install = ([on(n, lines[0]) for n in sorted(hosts)] for lines in (COPY, INSTALL))
-    for line in copy + [line + " --no-start" for line in install] + ["scp saved root@10.0.0.1:"]:
-        type_line(line)
-    restore = "tidelockd restore --from saved --config /etc/tidelock/tidelockd.conf"
-    assert "--accept-loss" in hosts[1].do(restore + " 2>&1 || true")  # the archive is lost too
-    hosts[1].do(restore + " --accept-loss")
-    for line in install:
-        type_line(line)
-    wait_for(lambda: hosts[1].run("tidelock member list")[1].count("voter") == 3, "voters", 60)
-    same(own.do(TIDELOCK + " get /apps/web/colour --access web.access").strip(), "blue", "the data")
-
-
-def have_loaded_their_certificates():
-    def fingerprints(text):
-        return sorted(re.findall(r'"fingerprint":"(\w+)"', text))
-    files = [h.do("tidelock cert show -o json /etc/tidelock/server.pem") for h in hosts.values()]
-    loaded = hosts[1].run("tidelock cert show -o json")[1]
-    return fingerprints(loaded) == fingerprints("".join(files))
+def no_empty_cluster_is_created_beside_its_backups():
+    hosts[1].do("systemctl start tidelock-backup; tidelock set /apps/web/colour archived")
+    time.sleep(1)  # backups are named by the second
+    hosts[1].do("tidelock restart; systemctl start tidelock-backup")
+    own.do("rm $(ls /archive/offsite/*.backup.age | tail -1)")  # only the archive has the write
+    lose_hosts(1, 2, 3)
+    type_line(COPY[0].replace("prod/", "founding/"))
+    fails(*operator.remote(INSTALL[0]), CONFLICT, "would create an empty one")
+    hosts[1].do("test ! -e /etc/tidelock/tidelockd.conf")
 
 
 @rule
-def a_host_is_added_after_the_ca_was_replaced():
-    steps = re.split(r"(?m)^# (.*)\n", "\n".join(blocks("Replace the CA", "certificates.md")))
-    for place, script in zip(steps[1::2], steps[2::2]):
-        if place == "on your own machine":
-            own.do(ADMIN + re.sub(r"(?m)^scp .*", lambda line: "\n".join(
-                line[0].replace("10.0.0.1", host.address) for host in hosts.values()), script))
-            own.do("cp new/ca.pem new-ca.pem")
-        elif place == "on each machine with access files":
-            own.do(ADMIN + script.replace("*.access", "*.access prod/admin.access"))
-        else:
-            for host in hosts.values():
-                host.do(script)
-            wait_for(have_loaded_their_certificates, "the servers reload", 60)
-    own.do("mv new/ca.key new/ca.pem prod; rm prod/*.bundle")
-    hosts[5] = Machine(site, 5)
-    for line in blocks("Add or replace a host")[0].splitlines():
-        type_line(on(5, line))
-    wait_for(lambda: hosts[5].run("tidelock member list")[1].count("voter") == 4, "voters", 60)
+def all_hosts_are_restored_from_the_uploads_in_six_commands():
+    steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
+    assert len(steps) <= 6, steps
+    operator.type(steps)
+    same(own.do("tidelock get /apps/web/colour --access web.access").strip(), "archived", "data")
+    own.do(ADMIN + "tidelock set /apps/web/colour later")
+    operator.type(steps)
+    same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "after a repetition")
+
+
+@rule
+def a_running_cluster_is_not_restored():
+    own.do("tidelock deploy restore prod --to-time " + facts["time"])
+    for line in UPDATE[1:3]:
+        fails(*operator.remote(line), CONFLICT, "a cluster that is running")
+
+
+@rule
+def a_lost_quorum_is_recovered_from_the_survivor():
+    lose_hosts(2)
+    hosts[3].do("systemctl stop tidelockd")  # it returns with its old data
+    wait_for(lambda: hosts[1].run("tidelock get / --timeout 500")[0] == 7, "no quorum", 60)
+    operator.type(blocks("disaster-recovery.md", "Lost quorum")[0])
+    operator.type([UPDATE[1], COPY[1], INSTALL[1], UPDATE[3], DOCTOR])
+    same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "the data")
 
 
 @rule
@@ -272,7 +342,7 @@ def named_hosts_with_a_shared_directory_are_installed_at_once():
         own.do("scp -rp %s names named/db%d.bundle root@10.0.0.%d:"
                % (INSTALLER.split("/")[0], number, number))
         hosts[number].do("sed 's/10.0.0.%d/127.0.1.1/' names >>/etc/hosts\n" % number +
-                         blocks("Files and directories")[0])
+                         blocks("deploy.md", "Files and directories")[0])
     started = [host.start(INSTALLER + " db?.bundle -o json") for host in hosts.values()]
     outputs = [process.communicate(timeout=150)[0] for process in started]
     same([process.returncode for process in started], [0] * 3, "".join(outputs))

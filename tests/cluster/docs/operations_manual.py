@@ -1,9 +1,9 @@
 """operations_manual.py -- a secured cluster is run from start to finish by the operations manual.
 
 Method: the Debian packages of this build are installed with apt on separate machines
-(tests/lib/packaged_machines.py). Every procedure is read from its page and typed where the page
-says. The test adds only waiting, the edits of the configuration file, and the backup's name and
-the target time of the restore. The rules are consecutive steps.
+(tests/lib/packaged_machines.py). Every procedure is read from its page, and the
+packages take the place of install.sh. The hosts share their backups. The rules are consecutive
+steps.
 
 Meanwhile, one client holds a lock without interruption, and two others compete for a second lock
 and record their fencing tokens.
@@ -14,13 +14,13 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 import machines  # noqa: E402
 from packaged_machines import Machine, Site  # noqa: E402
 from tidelock import BIN, begin, make_folder, rule, run, same, wait_for  # noqa: E402
+from typed_manual import Operator, blocks, fails  # noqa: E402
 
 ROOT = os.path.join(HERE, "../../..")
 WHY = machines.missing() or ("" if shutil.which("dh") else "it needs: sh .ci/packages package")
@@ -30,7 +30,7 @@ if WHY:
 machines.enter()
 begin(380)
 
-CONFIG = "/etc/tidelock/tidelockd.conf"
+CONFLICT, UNREACHABLE = 5, 3
 UNUSED_PACKAGES = ("libtidelock0", "libtidelock-local0", "libtidelock-dev", "lua-tidelock",
                    "python3-tidelock")
 WEB = "export TIDELOCK_ACCESS=web.access\n"
@@ -50,61 +50,24 @@ subprocess.run(["sh", ROOT + "/cli/packaging/packages.sh", packages], check=True
                         DEB_BUILD_OPTIONS="noautodbgsym nodoc"))
 site = Site()
 own = Machine(site, 50)  # the operator's machine, which also runs the applications
-servers, clients, facts = [], [], {}
+hosts, clients, facts = {}, [], {}
+operator = Operator(own, hosts)
 
 
-def blocks(page, heading, language="console"):
-    """The code blocks between a heading and the next heading."""
-    with open(os.path.join(ROOT, "docs/operations", page), encoding="utf-8") as file:
-        section = re.split(r"(?m)^##+ ", re.split(r"(?m)^##+ %s\n" % heading, file.read())[1])[0]
-    found = re.findall(r"```%s\n(.*?)\n *```" % language, section, re.S)
-    return [re.sub(r"(?m)^ +", "", block) for block in found]
-
-
-def parts(block):
-    """Splits a block at its comment lines, which say where the commands are typed."""
-    pieces = re.split(r"(?m)^# (.*)\n", block)[1:]
-    return list(zip(pieces[::2], pieces[1::2]))
-
-
-def type_on_all(targets, script):
-    for machine, process in [(machine, machine.start(script)) for machine in targets]:
-        output = process.communicate(timeout=120)[0]
-        same(process.returncode, 0, f"{machine.address}: the exit status of\n{script}\n{output}")
-
-
-def type_on_own(script):
-    """Repeats each `scp` for every server."""
-    own.do(re.sub(r"(?m)^scp .*", lambda line: "\n".join(
-        line[0].replace("10.0.0.1", server.address) for server in servers), script))
-
-
-def wait_ready():
-    for server in servers:
-        wait_for(lambda: server.run("tidelock get /")[0] == 0, server.address + " serves", 60)
-    wait_for(lambda: servers[0].do("tidelock member list").count("voter") == len(servers),
-             "all servers vote", 60)
-
-
-def install(*numbers):
-    new = [Machine(site, number) for number in numbers]
-    for machine in new:
+def add_hosts(*numbers):
+    for number in numbers:
+        hosts[number] = Machine(site, number)
         for package in glob.glob(packages + "/*.deb"):
-            shutil.copy(package, machine.root + "/root/work")
-    type_on_all(new, blocks("deploy.md", "Files and directories")[0])
-    type_on_all(new, blocks("deploy.md", "Install the packages")[0])
-    return new
+            shutil.copy(package, hosts[number].root + "/root/work")
+        operator.jobs.append(hosts[number].start(
+            blocks("deploy.md", "Files and directories")[0] + "\n" +
+            blocks("deploy.md", "Install the packages")[0]))
+    operator.wait()
 
 
-def configure():
-    """Changes the lines of the sample file that the page shows."""
-    for number, server in enumerate(servers, 1):
-        text = server.read(CONFIG)
-        for key, value in re.findall(r"(\w+) *= (.*)", blocks("deploy.md", "Configure", "ini")[0]):
-            value = {"id": str(number)}.get(key, re.sub(r"^10\.0\.0\.1", server.address, value))
-            text, count = re.subn(r"(?m)^#?%s *=.*" % key, "%s = %s" % (key, value), text)
-            same(count, 1, "the lines for " + key)
-        machines.write(server.root + CONFIG, text)
+def install(number):
+    line = blocks("deploy.md", "Change a setting")[0].splitlines()[1]
+    return line.replace("10.0.0.1", "10.0.0.%d" % number)
 
 
 def tokens():
@@ -129,7 +92,7 @@ def check_clients():
 
 
 def backups():
-    return sorted(glob.glob(site.folder + "/backup/*.backup"))
+    return sorted(glob.glob(site.folder + "/backup/backups/*.backup"))
 
 
 def set_colour(value):
@@ -138,170 +101,113 @@ def set_colour(value):
 
 @rule
 def the_packages_are_installed_and_the_cluster_starts():
-    servers.extend(install(1, 2, 3))
+    add_hosts(1, 2, 3)
     shutil.copy(glob.glob(packages + "/tidelock_*.deb")[0], own.root + "/root/work")
-    own.do("apt install ./tidelock_*.deb")
-    configure()
-    start, status = blocks("deploy.md", "Start")[0].splitlines()
-    type_on_all(servers, start)
-    wait_ready()
-    wait_for(lambda: servers[0].run(status)[0] == 0, "the status is healthy", 60)
-
-
-@rule
-def the_cluster_is_secured():
-    by_hand = blocks("security.md", "Secure a cluster by hand")[0]
-    (_, on_own), (_, on_each), (_, on_any) = parts(by_hand)
-    type_on_own(on_own)
-    type_on_all(servers, on_each)
-    wait_ready()
-    wait_for(lambda: servers[0].run("tidelock status")[0] == 0, "the status is healthy", 60)
-    servers[0].do(on_any + "\n" + blocks("security.md", "Create users")[0])
-    own.do("scp root@10.0.0.1:/root/work/web.access root@10.0.0.1:/root/work/ann.access .")
+    own.do("apt install ./tidelock_*.deb\n"
+           "tidelock deploy new prod 10.0.0.1 10.0.0.2 10.0.0.3 --shared /backup\n"
+           "echo 'names = db1.example' >>prod/10.0.0.1.conf; tidelock deploy update prod")
+    operator.type(map(install, hosts))
+    operator.check_doctor()
+    own.do("export TIDELOCK_ACCESS=prod/admin.access\n" + blocks("security.md", "Create users")[0])
     own.do(WEB + "tidelock create /apps/web/colour blue --parents")
-    assert own.run("TIDELOCK_TLS=ca.pem tidelock get / --servers 10.0.0.1:7400")[0] != 0
     start_clients()
     check_clients()
 
 
 @rule
-def the_timer_takes_a_backup_on_every_server_as_installed():
-    for server in servers:
-        server.do(blocks("backup-restore.md", "Schedule backups")[0])
-        server.do("tidelock backup verify /var/lib/tidelock-backup/*.backup")
-
-
-def set_up_backups():
-    type_on_all(servers, blocks("backup-restore.md", "Use a shared directory")[0])
-    for server in servers:
-        server.do(blocks("backup-restore.md", "Enable the archive")[0])
-    for server in servers:
-        server.do(blocks("backup-restore.md", "Limit the timer's permissions")[0])
-    type_on_all(servers, "systemctl start tidelock-backup")  # as at the full hour
-
-
-@rule
-def backups_and_the_archive_are_shared_and_need_only_the_backup_permission():
-    set_up_backups()
-    report = servers[0].run("tidelock doctor")[1]
-    assert not re.search(r"(?im)^\s*(warn|bad).*(backup|archive)", report), report
-    status, output = servers[0].run("tidelock get /apps --access /etc/tidelock/backup.access")
-    same((status != 0, "not_permitted" in output), (True, True), output)
-    assert "user=backup" in "".join(s.do("cat /var/lib/tidelock/audit/*") for s in servers)
-    check_clients()
+def the_backup_job_needs_only_the_backup_permission():
+    hosts[1].do("""tidelock user add backup --to /etc/tidelock/backup.access
+        tidelock user allow backup backup /
+        chown tidelock: /etc/tidelock/backup.access
+        echo TIDELOCK_ACCESS=/etc/tidelock/backup.access >>/etc/tidelock/backup.env
+        systemctl start tidelock-backup
+        grep -q user=backup /var/lib/tidelock/audit/*; rm /etc/tidelock/backup.env""")
 
 
 @rule
 def reinstalling_the_package_restarts_the_server_and_the_timer():
     units = "systemctl is-active tidelockd tidelock-backup.timer"
-    servers[2].do("dpkg --remove tidelock-server; test ! -e /run/active-tidelockd.service")
-    servers[2].do("dpkg --install tidelock-server_*.deb; " + units)
-    wait_ready()
+    hosts[3].do("dpkg --remove tidelock-server; test ! -e /run/active-tidelockd.service")
+    hosts[3].do("dpkg --install tidelock-server_*.deb; " + units)
+    operator.check_doctor()
 
 
 @rule
 def a_machine_is_replaced():
-    new, = install(4)
-    on_new, on_remaining, on_clients = blocks("membership.md", "Replace a machine")
-    new.do(on_new)
-    assert "systemctl disable" in servers[0].do(on_remaining)
-    old = servers.pop(1)
-    servers.append(new)
-    wait_for(lambda: old.run("systemctl is-active tidelockd")[0] != 0, "the old server exits", 60)
-    old.do(blocks("membership.md", "Remove a server")[1])
-    assert old.run("systemctl is-enabled tidelockd")[0] != 0
-    old.destroy()
-    own.do(on_clients)
-    same(sorted(re.findall(r"10\.0\.0\.\d", own.read("/root/work/web.access"))),
-         [server.address for server in servers], "the addresses in the access file")
-    wait_ready()
-    new.do("systemctl start tidelock-backup")
+    add_hosts(4)
+    replace, _, _, erase = blocks("membership.md", "Replace a machine")[0].splitlines()
+    operator.type([replace, replace])
+    fails(*operator.remote(erase), CONFLICT, "still a member")
+    before = backups()
+    operator.type([install(4), install(4), erase])
+    assert hosts[2].run("systemctl is-enabled tidelockd")[0] != 0
+    assert set(before) <= set(backups()), "shared backups were erased"
+    hosts.pop(2).destroy()
+    wait_for(lambda: sorted(re.findall(r"10\.0\.0\.(\d)", own.do(
+        "tidelock access refresh web.access"))) == ["1", "3", "4"], "the new addresses")
+    operator.check_doctor()
     check_clients()
 
 
-def servers_have_loaded_their_certificates():
-    def fingerprints(text):
-        return sorted(re.findall(r'"fingerprint":"(\w+)"', text))
-    files = "".join(s.do("tidelock cert show -o json /etc/tidelock/server.pem") for s in servers)
-    return fingerprints(servers[0].run("tidelock cert show -o json")[1]) == fingerprints(files)
+@rule
+def a_host_keeps_its_certificate_until_all_trust_the_new_ca():
+    own.do("cp -r prod before; cp web.access web.before; tidelock deploy ca prod")
+    host, script = operator.remote(install(1).replace(" - ", " - --timeout 1000 "))
+    fails(host, script, UNREACHABLE, "the CA is not replaced yet")
+    own.do("tidelock get /apps/web/colour --access web.before --servers 10.0.0.1")
+    wait_for(lambda: "unfinished installation" in hosts[3].run("tidelock doctor")[1], "a warning")
 
 
 @rule
-def the_ca_is_replaced():
-    own.do("cp web.access web.before")
-    for place, script in parts("\n".join(blocks("certificates.md", "Replace the CA"))):
-        if place == "on your own machine":
-            type_on_own(script)
-            own.do("cp new/ca.pem new-ca.pem; cp new/server.pem server.pem")
-        elif place == "on each machine with access files":
-            own.do(script)
-        elif place == "on each server, as root":
-            for server in servers:
-                server.do(script)
-            wait_for(servers_have_loaded_their_certificates, "the servers reload", 60)
-        else:
-            same(servers[0].do(script).count("root CA"), len(servers), "one CA on each server")
+def the_ca_is_replaced_in_ten_commands():
+    steps = blocks("certificates.md", "Replace the CA")[0].replace("10.0.0.2", "10.0.0.4")
+    assert len(steps.splitlines()) <= 10, steps
+    operator.type(steps)
+    loaded = hosts[1].do("tidelock cert show")
+    same((loaded.count("root CA"), "db1.example" in loaded), (3, True), loaded)
     status, output = own.run("tidelock get /apps/web/colour --access web.before")
     same((status != 0, "CA" in output), (True, True), output)
-    for server in servers:
-        server.do("systemctl start tidelock-backup")
+    fails(*operator.remote(install(1).replace("prod/", "before/")), CONFLICT, "outdated")
     check_clients()
 
 
 @rule
 def all_machines_are_lost_after_a_mistake():
     set_colour("good")
-    own.do("tidelock user add leaver --access ann.access")
-    second = int(time.time()) + 1
-    facts["target"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
-    wait_for(lambda: time.time() > second + 0.1, "the target time has passed")
+    own.do("tidelock user add leaver --access prod/admin.access")
+    facts["target"] = own.do("date -u +%FT%T.%3NZ").strip()
     set_colour("mistake")
-    servers[0].do("tidelock restart")  # writes the archive now instead of within a minute
+    hosts[1].do("tidelock restart")  # writes the archive now instead of within a minute
     check_clients()
-    facts["backup"] = "/backup/" + os.path.basename(backups()[-1])
     own.do("touch stop")
     for client in clients[1:]:
         same(client.wait(60), 0, "the exit status of a competing client")
     same(clients[0].poll(), None, "the exit status of the holder")
-    for server in servers:
-        server.destroy()
+    for number in list(hosts):
+        hosts.pop(number).destroy()
     assert clients[0].wait(120) != 0, "the holder did not report the lost lock"
 
 
 @rule
 def new_machines_are_restored_to_the_time_before_the_mistake():
-    held = int(own.read("/root/work/held"))
-    servers[:] = install(1, 2, 3)
-    configure()
-    (_, on_own), (_, on_each) = parts(blocks("disaster-recovery.md", "All servers are lost")[0])
-    type_on_own(on_own)
-    type_on_all(servers, on_each)
-    restore = blocks("backup-restore.md", "Restore to a point in time")[0]
-    output = servers[0].do(restore.replace("/backup/tidelock-2026-01-31", facts["backup"])
-                           .replace("2026-01-31T14:04:59Z", facts["target"]))
+    held, before = int(own.read("/root/work/held")), backups()
+    add_hosts(5, 6, 7)
+    own.do("tidelock deploy restore prod 10.0.0.5 10.0.0.6 10.0.0.7 --force --to-time " +
+           facts["target"])
+    output = operator.type([install(number) + " &" for number in hosts] + ["wait"])
     assert "restored the cluster" in output and "valid again" not in output, output
-    start_others, confirm = blocks("backup-restore.md", "Restore a backup")[2:]
-    type_on_all(servers[1:], start_others)
-    wait_ready()
-    assert "leaver" in servers[0].do(confirm)
+    operator.check_doctor()
+    assert "leaver" in hosts[5].do("tidelock user list")
+    assert set(before) < set(backups()), (before, backups())
+    own.do("tidelock access refresh --servers 10.0.0.5 web.access; rm stop")
     same(own.do(WEB + "tidelock get /apps/web/colour").strip(), "good", "the restored value")
-    own.do("rm stop")
     start_clients()
     check_clients()
     assert int(own.read("/root/work/held")) > held, "the fencing token went back"
 
 
-@rule
-def backups_resume_and_spare_those_of_the_lost_cluster():
-    before = backups()
-    type_on_all(servers, blocks("backup-restore.md", "Schedule backups")[0])
-    set_up_backups()
-    assert set(before) < set(backups()), (before, backups())
-    check_clients()
-
-
 def show_logs():
-    for server in servers:
+    for server in hosts.values():
         for unit in ("tidelockd", "tidelock-backup"):
             for line in server.read("/var/log/%s.service.log" % unit).splitlines()[-12:]:
                 print("# %s: %s" % (server.address, line))

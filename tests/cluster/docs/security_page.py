@@ -8,7 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
-from typing import Dict, List, Tuple
+from typing import Dict, List
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
@@ -121,12 +121,17 @@ def a_key_is_rotated() -> None:
     servers[0].do("tidelock get /apps/web/colour --access web.access", machines.ANN, ann)
 
 
-def rotation() -> List[Tuple[str, str]]:
-    """The commands of "Replace the CA", as pairs of the place and the lines typed there."""
-    with open(os.path.join(HERE, "../../../docs/operations/certificates.md"),
-              encoding="utf-8") as file:
-        section = file.read().split("## Replace the CA")[1].split("\n## ")[0]
-    return re.findall(r"(?m)^# (on .*)\n((?:[^`\n].*\n)+)", section)
+ROTATION = (  # the steps of "Use your own tools" in deploy.md, and where they are typed
+    (OWN, """mkdir new && cd new; tidelock cert new prod
+scp ca.pem root@10.0.0.1:/etc/tidelock/new-ca.pem
+scp server.pem root@10.0.0.1:/etc/tidelock/new-server.pem"""),
+    (EACH, "tidelock cert trust /etc/tidelock/new-ca.pem /etc/tidelock/server.pem"),
+    ("on each client", "tidelock cert trust new-ca.pem *.access"),
+    (EACH, """cd /etc/tidelock; tidelock cert trust server.pem new-server.pem
+     chown tidelock: new-server.pem; chmod 600 new-server.pem; mv new-server.pem server.pem"""),
+    (EACH, "cd /etc/tidelock; tidelock cert trust --only new-ca.pem server.pem; tidelock restart"),
+    ("on each client", "tidelock cert trust --only new-ca.pem *.access"),
+    (ANY, "sudo tidelock cert show"))
 
 
 def rotate_on_own_machine(lines: str) -> None:
@@ -149,7 +154,7 @@ def all_servers_have_loaded_their_files() -> bool:
 @rule
 def the_ca_is_replaced_while_a_client_keeps_working() -> None:
     servers[0].do("cp /etc/tidelock/server.pem /var/lib/leaked.pem")
-    for place, lines in rotation():
+    for place, lines in ROTATION:
         if place == OWN:
             rotate_on_own_machine(lines)
         elif place == EACH:

@@ -88,7 +88,8 @@ def a_subtree_is_deleted_while_locks_are_held() -> None:
 @rule
 def it_is_restored_to_the_second_before() -> None:
     script = blocks("Restore a subtree")[0].replace("2026-01-31T14:04:59Z", facts["time"])
-    script = script.replace(" /backup", " " + BACKUPS).replace(" /archive", " " + ARCHIVE)
+    script = script.replace("/var/lib/tidelock-backup", BACKUPS)
+    script = script.replace("/var/lib/tidelock-archive", ARCHIVE)
     with cluster.root(2) as root:
         root.call("stat", "/")  # this server has now applied the mistake
     restore, output = start(script, b"y\n"), ""
@@ -117,21 +118,18 @@ def no_lock_is_lost_and_no_number_is_issued_twice() -> None:
 
 @rule
 def backups_are_encrypted_uploaded_and_restored_from_a_pipe() -> None:
-    """A script that uses a local directory stands in for rclone."""
-    keys, settings, by_hand = (re.sub(r"/etc/tidelock\b", cluster.folder, block)
-                               for block in blocks("Encrypt and upload backups"))
-    os.mkdir("offsite:backups")
-    with open("rclone", "w", encoding="ascii") as file:
-        file.write('#!/bin/sh\ncase $1 in rcat) cat >"$2" ;; cat) cat "$2" ;; esac\n')
-    os.chmod("rclone", 0o755)
-    env = {"PATH": ":".join((cluster.folder, BIN, os.environ["PATH"])),
-           "TIDELOCK_SERVERS": cluster.socket_of(0),
-           **dict(line.split("=", 1) for line in settings.splitlines())}
-    script = "\n".join((keys, by_hand, """tidelock backup save --dir local --upload "$UPLOAD"
-        age -d -i backup.key offsite:backups/prod-*.backup.age | cmp - local/*.backup
-        age -d -i backup.key offsite:backups/manual.age | tidelockd restore --from - --data trial
-        rm backup.recipient
-        ! tidelock backup save --dir local --upload "$UPLOAD" """))
+    env = {"PATH": BIN + ":" + os.environ["PATH"], "TIDELOCK_SERVERS": cluster.socket_of(0),
+           "UPLOAD": "age -R recipient | cat >$TIDELOCK_BACKUP_NAME.age"}
+    script = """set -o pipefail
+        age-keygen -o backup.key; age-keygen -y backup.key >recipient
+        tidelock backup save - | age -R recipient >manual.age
+        age -d -i backup.key manual.age | tidelock backup verify -
+        age -d -i backup.key manual.age | tidelock backup restore - /apps/web
+        tidelock backup save --dir local --upload "$UPLOAD"
+        age -d -i backup.key prod-*.backup.age | cmp - local/*.backup
+        age -d -i backup.key manual.age | tidelockd restore --from - --data trial
+        rm recipient
+        ! tidelock backup save --dir local --upload "$UPLOAD" """
     done = subprocess.run(["bash", "-ec", script], env=env, text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     same(done.returncode, 0, done.stdout)

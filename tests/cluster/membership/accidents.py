@@ -21,7 +21,7 @@ def grown(bootstrap: str) -> Hosts:
     """A stopped cluster of two, whose first server had created it alone and has lost its data."""
     hosts = Hosts(2, 1, bootstrap=bootstrap).start()
     hosts.write()
-    hosts[0].tidelock("member", "demote", "1")
+    hosts[0].tidelock("member", "demote", "1", "--force")
     hosts.stop()
     os.rename(hosts[0].data, hosts[0].data + ".lost")
     return hosts

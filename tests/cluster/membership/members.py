@@ -168,7 +168,7 @@ def a_follower_and_the_leader_are_removed_and_no_request_fails():
 @rule
 def a_steady_writer_survives_the_leader_being_demoted_below_it():
     let_lead(1)
-    member("demote", "1")
+    member("demote", "1", "--force")
     same(kinds()[1], "learner", "the kind of server 1")
     assert cluster.leader() != 1
     get_on(writers, STEPS)

@@ -213,7 +213,7 @@ def emptied_initial_members_do_not_form_a_cluster_beside_a_later_member():
 def a_removed_server_returns_only_after_member_add():
     hosts = Hosts().start()
     removed = hosts[2]
-    assert "only 2 voters" in hosts[0].tidelock("member", "remove", "3")
+    assert "only 2 voters" in hosts[0].tidelock("member", "remove", "3", "--force")
     wait_for(removed.has_exited, "the removed server exits", 40)
     shutil.rmtree(removed.data)
     removed.start()

@@ -36,7 +36,7 @@ def install_configuration(folder, text):
 @SECURITY.off
 def doctor_explains_that_this_machines_server_was_left_out():
     first, second, removed = hosts = Hosts().start()
-    first.tidelock("member", "remove", "3")
+    first.tidelock("member", "remove", "3", "--force")
     wait_for(removed.has_exited, "the removed server exits", 40)
     wait_voters(first, second)
     install_configuration(hosts.folder, "data = %s\nclient = %s\njoin = %s\n"

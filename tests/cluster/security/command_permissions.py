@@ -94,6 +94,7 @@ CASES = {
     "backup restore": Case("backup restore before PATH --yes",
                            ("create PATH/a", "backup save before", "delete PATH/a"),
                            tries_more=True),
+    "user restore": Case("user restore other before --yes", ("backup save before",)),
     "session end": Case("session end SESSION"),
     "session end --user": Case("session end --user other"),
     "transfer": Case("transfer --timeout 30000"),

@@ -184,7 +184,14 @@ def a_failed_upload_is_a_failed_backup():
     fails_with("did not finish", *save, "sleep 1000", "--every", "1s")
     fails_with("cannot create it", "backup", "save", "--dir", "missing/directory")
     same(native.call("status")["backup_failures"], 5)
-    same(cli(*save, "")[0], OK)
+
+
+@rule
+def a_backup_that_stays_local_counts_only_after_the_uploads_are_turned_off():
+    save = ("backup", "save", "--dir", "uploads", "--upload")
+    same((cli(*save, "")[0], native.call("status")["backup_failures"]), (OK, 5))
+    fails_with("was not uploaded", *save, "", "--every", "1h")
+    same(cli(*save, "off")[0], OK)
     status = native.call("status")
     same((status["backup_failures"], status["backup_period_s"], backup_finding()), (0, 3600, "ok"))
 
@@ -274,7 +281,8 @@ def sources(cluster):
 @rule
 def save_prefers_the_most_current_follower_and_confirms_its_state():
     cluster = replaying_cluster()
-    same([method for _, method, _ in cluster.requests[:2]], ["member.list", "backup.read"])
+    methods = [method for _, method, _ in cluster.requests if method != "client.name"]
+    same(methods[:2], ["member.list", "backup.read"])
     same(sources(cluster), [2])
     cluster[1].status["applied"], cluster[3].status["applied"] = 60, 51
     prints("", "backup", "save", "file", "--any", "--servers", cluster.addresses)

@@ -1,7 +1,7 @@
-"""restore.py -- the backup and restore commands of the manual work as printed.
+"""restore.py -- a cluster is backed up, restored and recovered without `tidelock deploy`.
 
 Method: three directories stand for three machines, each with its own /etc, /var/lib and the sample
-configuration with different addresses and ID. The page's commands run line by line. `systemctl`
+configuration with different addresses and ID. The commands run line by line. `systemctl`
 starts and stops the server with the unit's command line.
 """
 import os
@@ -17,13 +17,18 @@ from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  
                       free_port, make_folder, rule, run, same, wait_for)
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+PAGE = "docs/operations/backup-restore.md"
 IDS = (1, 2, 3)
+CONFIG = " --config /etc/tidelock/tidelockd.conf"
+RESTORE = "tidelockd restore --from /backup/tidelock-2026-01-31" + CONFIG
+RECOVER = "tidelockd recover --i-lost-the-majority" + CONFIG
+START, STOP = "systemctl start tidelockd", "systemctl stop tidelockd"
 
 begin(240)
 world = make_folder()
 clients: Dict[int, str] = {}
 servers: Dict[int, Server] = {}
-target_time = ""  # replaces the time in the page's --to-time
+target_time = ""  # replaces the time in --to-time
 
 
 def text_of(*path: str) -> str:
@@ -53,9 +58,9 @@ def configure() -> None:
             file.write(text + "archive = %s/archive\n" % machine(node))
 
 
-def console(word: str, page: str = "backup-restore.md") -> List[str]:
+def console(word: str) -> List[str]:
     """The commands of the first block of the page that contains `word`."""
-    blocks = re.findall(r"```console\n(.*?)\n *```", text_of(TOP, "docs/operations", page), re.S)
+    blocks = re.findall(r"```console\n(.*?)\n *```", text_of(TOP, PAGE), re.S)
     return next([line.strip() for line in b.splitlines()] for b in blocks if word in b)
 
 
@@ -147,17 +152,17 @@ def a_backup_can_be_tested_on_any_machine() -> None:
     same(trial.end(), 0, "exit status")
 
 
-def restore(word: str, data: bytes, foreign_owner: bool = False) -> None:
-    """Runs the block with `word` on machine 1, and lets the others join. All get new addresses."""
+def restore(command: str, data: bytes, foreign_owner: bool = False) -> None:
+    """Runs the command on machine 1, and lets the others join. All get new addresses."""
     for node in IDS:
-        type_at(node, console("tidelockd set-aside"))
+        type_at(node, [STOP, "tidelockd set-aside" + CONFIG])
     configure()
     if foreign_owner:
         give_away(machine(1) + "/var/lib/tidelock")
     folder = machine(1) + "/var/lib/tidelock"
-    type_at(1, console(word)[:-1])
+    type_at(1, [command])
     same(owners(folder), {os.stat(folder).st_uid}, "whose files these are")
-    type_at(1, console(word)[-1:])
+    type_at(1, [START])
     for node in (2, 3):
         systemctl(node, "start")
     check(data)
@@ -168,24 +173,25 @@ def restore(word: str, data: bytes, foreign_owner: bool = False) -> None:
 
 @rule
 def an_archive_restores_a_point_in_time() -> None:
-    restore("--to-time 2026-01-31T14:04:59Z --config", b"after the backup")
+    restore(RESTORE + " --archive /archive --to-time 2026-01-31T14:04:59Z", b"after the backup")
 
 
 @rule
 def it_is_restored_at_other_addresses_with_the_whole_archive() -> None:
-    restore("tidelockd restore --from", b"mistake")
+    restore(RESTORE, b"mistake")
 
 
 @rule
 def a_copy_of_a_data_directory_is_made_while_the_others_go_on() -> None:
-    type_at(3, console("cp -a"))
+    type_at(3, [STOP, "mkdir /backup/copy-2026-01-31",
+                "cp -a /var/lib/tidelock/. /backup/copy-2026-01-31", START])
     write("set", b"another mistake")
     check(b"another mistake")
 
 
 @rule
 def it_is_restored_on_another_machine() -> None:
-    restore("tidelockd recover", b"mistake", foreign_owner=True)
+    restore(RECOVER + " --from /backup/copy-2026-01-31", b"mistake", foreign_owner=True)
 
 
 @rule
@@ -193,7 +199,7 @@ def a_lost_quorum_is_recovered_from_the_survivor() -> None:
     for node in (2, 3):
         systemctl(node, "stop")
         shutil.rmtree(machine(node) + "/var/lib/tidelock")
-    type_at(1, console("tidelockd recover", "disaster-recovery.md"))
+    type_at(1, [STOP, RECOVER, START])
     for node in (2, 3):
         systemctl(node, "start")
     check(b"mistake")

@@ -213,10 +213,11 @@ static void the_lock_is_polled_four_times_a_second_and_taken_if_no_backup_was_re
         fake.ask_codes[1] = ERR_NODE_EXISTS;
         memcpy(mzxids, (uint64_t[]){ 5, 9, 0, 5 + recorded }, 4 * sizeof *mzxids);
         IS(save_scheduled(NULL), CLI_OK);
-        STR(fake.trace, formatted(LOCK "stat 1000;stat 1000;stat 1000;%s",
-                                  recorded ? "close;"
-                                           : "create write 1000;" SAVING
-                                             "get 1000;set write 1000;close;" CLAIMING));
+        STR(fake.trace,
+            formatted(LOCK "stat 1000;stat 1000;stat 1000;%s",
+                      recorded ? "close;"
+                               : "create write 1000;" SAVING
+                                 "get 1000;get 1000;set write 1000;close;" CLAIMING));
         IS(elapsed_ms(), 500);
         end();
     }
@@ -227,10 +228,11 @@ static void a_record_that_fails_is_reported_if_no_new_session_opens(void)
     begin();
     fake.open_codes[0] = fake.open_codes[3] = ERR_CONFIG;
     IS(save_scheduled(NULL), CLI_USAGE);
-    fake.ask_codes[6] = ERR_BUSY;
+    fake.ask_codes[7] = ERR_BUSY;
     IS(save_scheduled(NULL), CLI_OK);
-    STR(fake.trace, "open a:1,b:2,c:3 session;" LOCK SAVING
-                    "get 1000;set write 1000;close;open a:1,b:2,c:3 session;" CLAIMING);
+    STR(fake.trace,
+        "open a:1,b:2,c:3 session;" LOCK SAVING
+        "get 1000;get 1000;set write 1000;close;open a:1,b:2,c:3 session;" CLAIMING);
     HAS(fake.err, "busy");
     end();
 }

@@ -1,0 +1,146 @@
+#include "cli/backup/choice.h"
+
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/backup/writer.h"
+#include "cli/common/clock.h"
+#include "cli/common/report.h"
+
+int backup_target_read(const struct options *o, struct replay_ask *target)
+{
+    const char *time = o->text[FLAG_TO_TIME];
+
+    target->archive = o->text[FLAG_REPLAY_ARCHIVE];
+    target->to_zxid = options_number(o, FLAG_TO_ZXID, 0);
+    if (time == NULL) return 0;
+    if (target->to_zxid != 0)
+        return report_usage(o->command, "pass either --to-time or --to-zxid, not both");
+    if (!replay_parse_time(time, &target->to_time_ms)) {
+        return report_usage(
+            o->command, "--to-time must be a time such as 2026-01-31T14:04:59Z, not '%s'",
+            time);
+    }
+    if (target->to_time_ms <= (int64_t) clock_utc_ms()) return 0;
+    return report_usage(o->command,
+                        "--to-time is in the future: it is now %s. A time without an "
+                        "offset is UTC",
+                        report_time(clock_utc_ms()).text);
+}
+
+static bool fits(const struct backup_choice *c, const struct catalog_entry *e)
+{
+    const struct replay_ask *t = &c->target;
+
+    if (e->state != CATALOG_BACKUP || (t->to_zxid != 0 && e->zxid > t->to_zxid) ||
+        (t->to_time_ms != 0 && e->time_ms > t->to_time_ms))
+        return false;
+    if (e->lineage != 0 && c->lineage != 0) return e->lineage == c->lineage;
+    return strcmp(e->cluster, c->cluster) == 0;
+}
+
+/* --- the other site --- */
+
+static int download_newest(const struct backup_choice *c, const struct transfer *t)
+{
+    const struct offsite *s = &c->offsite;
+    int status = 0;
+
+    for (size_t i = 0; i < offsite_count(s) && status == 0; i++) {
+        const struct offsite_backup *b = offsite_at(s, i);
+
+        if (c->target.to_time_ms != 0 && b->time_s * 1000 > c->target.to_time_ms) continue;
+        status = offsite_download_backup(s, t, b->name);
+        const struct catalog_entry e = catalog_examine(s->backups, b->name);
+
+        if (fits(c, &e)) break;
+    }
+    return status;
+}
+
+static int tolerate(const struct backup_choice *c, int status)
+{
+    if (status == 0 || c->needs_offsite) return status;
+    report_note(c->o->command, "warning: continuing with the files on this host");
+    return 0;
+}
+
+static int download_archive(const struct backup_choice *c, const struct transfer *t)
+{
+    if (c->entry.state != CATALOG_BACKUP || !offsite_is_set(&c->offsite)) return 0;
+    return tolerate(c, offsite_download_archive(&c->offsite, t, &c->entry));
+}
+
+/* --- a directory --- */
+
+static int choose_local(struct backup_choice *c, const char *folder)
+{
+    struct catalog all;
+
+    if (!catalog_read(&all, folder)) return backup_report_error(c->o, folder, "read it");
+    for (size_t i = 0; i < all.count; i++) {
+        if (fits(c, &all.at[i])) c->entry = all.at[i];
+    }
+    free(all.at);
+    if (c->entry.state != CATALOG_BACKUP) {
+        report_note(
+            c->o->command,
+            "%s has no readable backup of the running cluster from before the target: see "
+            "`tidelock backup list %s`%s",
+            folder, folder,
+            offsite_is_set(&c->offsite) ? "" : ", here and on the other hosts");
+        return CLI_NOT_FOUND;
+    }
+    snprintf(c->path, sizeof c->path, "%.3000s/%s", folder, c->entry.name);
+    report_note(c->o->command, "using the backup %s", c->path);
+    return 0;
+}
+
+static int choose_in_directory(struct backup_choice *c, const struct transfer *t,
+                               const char *folder)
+{
+    int status = 0;
+
+    offsite_init(&c->offsite, folder);
+    if (offsite_is_set(&c->offsite)) status = offsite_list(&c->offsite, t);
+    if (status == 0) status = download_newest(c, t);
+    status = tolerate(c, status);
+    return status == 0 ? choose_local(c, folder) : status;
+}
+
+/* --- a file --- */
+
+static int choose_file(struct backup_choice *c, const struct transfer *t, const char *given)
+{
+    const char *slash = strrchr(given, '/'), *name = slash == NULL ? given : slash + 1;
+    char folder[PATH_MAX];
+    int status = 0;
+
+    snprintf(c->path, sizeof c->path, "%s", given);
+    snprintf(folder, sizeof folder, "%s", given);
+    if (strcmp(given, "-") == 0) return 0;
+    offsite_init(&c->offsite, dirname(folder));
+    if (!offsite_is_set(&c->offsite)) return 0;
+    if (access(given, F_OK) != 0) status = offsite_download_backup(&c->offsite, t, name);
+    c->entry = catalog_examine(c->offsite.backups, name);
+    return status == 0 ? tolerate(c, offsite_list(&c->offsite, t)) : status;
+}
+
+int backup_choose(struct backup_choice *c, const char *given)
+{
+    const struct transfer t = transfer_begin(c->o, NULL);
+    struct stat s;
+
+    c->entry.state = CATALOG_OTHER;
+    if (strcmp(given, "-") == 0 && isatty(STDIN_FILENO) == 1)
+        return report_usage(c->o->command,
+                            "cannot read a backup from a terminal; specify a file");
+    const int status = stat(given, &s) == 0 && S_ISDIR(s.st_mode)
+                           ? choose_in_directory(c, &t, given)
+                           : choose_file(c, &t, given);
+
+    return status == 0 ? download_archive(c, &t) : status;
+}

@@ -1,0 +1,341 @@
+#include "cli/backup/offsite.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/backup/writer.h"
+#include "cli/common/report.h"
+#include "core/archive/directory.h"
+#include "core/base/host_paths.h"
+#include "core/base/os_file.h"
+#include "core/base/setting.h"
+#include "core/base/text.h"
+
+/* Holds the path of the file that is being uploaded. The other site may have a truncated copy,
+ * which a listing does not reveal. */
+#define UPLOADING "uploading.part"
+
+enum {
+    TEXT_BYTES_MAX = 256 << 20,
+    /* The archive file with a backup's slot can be written this long before the backup. */
+    ARCHIVE_LEAD_S = 120,
+};
+
+struct path {
+    char text[PATH_MAX];
+};
+
+static struct path path_of(const char *folder, const char *name)
+{
+    struct path p;
+
+    snprintf(p.text, sizeof p.text, "%.3000s/%.1000s", folder, name);
+    return p;
+}
+
+static struct path archived_path(const struct offsite *s, const struct archived_file *f)
+{
+    char name[ARCHIVED_NAME_MAX];
+
+    archived_name(name, f->founding, f->first, f->last);
+    return path_of(s->archive, name);
+}
+
+static void read_file(const char *path, struct buf *text)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) return;
+    (void) os_read_all(fd, text, TEXT_BYTES_MAX);
+    close(fd);
+}
+
+/* --- the settings --- */
+
+static void take_setting(struct offsite *s, const struct setting *line)
+{
+    const struct {
+        const char *key;
+        char *value;
+    } known[] = { { "cluster", s->cluster },
+                  { "backups", s->backups },
+                  { "archive", s->archive },
+                  { "download", s->download },
+                  { "list", s->list } };
+
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
+        if (strcmp(known[i].key, line->key) == 0)
+            snprintf(known[i].value, OFFSITE_VALUE_MAX, "%.*s", PRINTED(line->value));
+    }
+}
+
+void offsite_init(struct offsite *s, const char *folder)
+{
+    struct buf text = { 0 };
+    struct setting line;
+    struct stat own, given;
+
+    *s = (struct offsite){ 0 };
+    read_file(HOST_BACKUP_CONFIG, &text);
+    for (struct bytes rest = buf_bytes(&text); rest.len > 0;) {
+        if (setting_read(text_line(&rest), &line) == NULL && line.value.len > 0)
+            take_setting(s, &line);
+    }
+    buf_fini(&text);
+    if (stat(s->backups, &own) != 0 || stat(folder, &given) != 0 ||
+        own.st_dev != given.st_dev || own.st_ino != given.st_ino)
+        *s = (struct offsite){ 0 };
+}
+
+void offsite_fini(struct offsite *s)
+{
+    buf_fini(&s->found);
+    buf_fini(&s->archived);
+}
+
+/* --- the listing --- */
+
+/* A line may have a directory or other columns before the name, and a suffix such as .age. */
+static bool find_name(struct bytes line, const char *ending,
+                      char name[BACKUP_FILE_NAME_MAX])
+{
+    size_t start = line.len;
+
+    while (start > 0 && strchr("/ \t", line.ptr[start - 1]) == NULL) start--;
+    snprintf(name, BACKUP_FILE_NAME_MAX, "%.*s", (int) (line.len - start),
+             (const char *) line.ptr + start);
+    char *end = strstr(name, ending);
+
+    if (end != NULL) end[strlen(ending)] = '\0';
+    return end != NULL;
+}
+
+static void take_line(struct offsite *s, struct bytes line)
+{
+    struct offsite_backup b = { 0 };
+    struct archived_file f;
+
+    if (find_name(line, ".backup", b.name) &&
+        backup_name_read(b.name, s->cluster, &b.time_s))
+        buf_put(&s->found, &b, sizeof b);
+    else if (find_name(line, ".archive", b.name) && archived_parse(b.name, &f))
+        buf_put(&s->archived, &f, sizeof f);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct offsite_backup *x = a, *y = b;
+
+    return (x->time_s < y->time_s) - (x->time_s > y->time_s);
+}
+
+static int by_cluster_and_slot(const void *a, const void *b)
+{
+    const struct archived_file *x = a, *y = b;
+
+    if (x->founding != y->founding) return x->founding > y->founding ? 1 : -1;
+    return (x->first > y->first) - (x->first < y->first);
+}
+
+static void sort(struct buf *items, size_t size, int (*compare)(const void *, const void *))
+{
+    if (items->len > 0) qsort(items->ptr, items->len / size, size, compare);
+}
+
+int offsite_list(struct offsite *s, const struct transfer *t)
+{
+    const int fd = memfd_create("listing", MFD_CLOEXEC);
+    struct buf text = { 0 };
+
+    if (fd < 0) return backup_report_error(t->o, "the listing", "store it");
+    int status = transfer_to_file(t, "list", s->list, path_of(s->backups, "").text, fd);
+
+    if (status == 0 &&
+        (lseek(fd, 0, SEEK_SET) != 0 || !os_read_all(fd, &text, SIZE_MAX / 2)))
+        status = backup_report_error(t->o, "the listing", "read it");
+    close(fd);
+    offsite_fini(s);
+    for (struct bytes rest = buf_bytes(&text); rest.len > 0;)
+        take_line(s, text_trim(text_line(&rest)));
+    buf_fini(&text);
+    sort(&s->found, sizeof(struct offsite_backup), newest_first);
+    sort(&s->archived, sizeof(struct archived_file), by_cluster_and_slot);
+    return status;
+}
+
+/* --- slots: hosts archive the same slots in files with different bounds --- */
+
+#define EACH_FILE(f, files)                                                                \
+    for (const struct archived_file *f = (const void *) (files)->ptr;                      \
+         f != NULL && (const uint8_t *) f < (files)->ptr + (files)->len; f++)
+
+/* Joins the sorted files that overlap or touch. */
+static struct buf ranges_of(const struct buf *files)
+{
+    struct buf ranges = { 0 };
+    struct archived_file *last = NULL;
+
+    EACH_FILE(f, files)
+    {
+        if (last == NULL || last->founding != f->founding || f->first > last->last + 1) {
+            buf_put(&ranges, f, sizeof *f);
+            last = (void *) (ranges.ptr + ranges.len - sizeof *f);
+        }
+        if (f->last > last->last) last->last = f->last;
+    }
+    return ranges;
+}
+
+static bool is_covered(const struct buf *ranges, const struct archived_file *f)
+{
+    EACH_FILE(r, ranges)
+    {
+        if (r->founding == f->founding && r->first <= f->first && f->last <= r->last)
+            return true;
+    }
+    return false;
+}
+
+static int list_local(const struct offsite *s, const struct options *o, struct buf *files)
+{
+    errno = archived_list(s->archive, NULL, files);
+    return errno == 0 ? 0 : backup_report_error(o, s->archive, "read it");
+}
+
+/* --- uploads --- */
+
+static int upload_file(const struct offsite *s, const struct transfer *t,
+                       const char *command, const char *path)
+{
+    errno = archived_write(s->backups, UPLOADING, bytes_str(path));
+    if (errno != 0) return backup_report_error(t->o, s->backups, "write to it");
+    const int status = transfer_upload(t, command, path);
+
+    if (status == 0) (void) unlink(path_of(s->backups, UPLOADING).text);
+    return status;
+}
+
+static int repeat_upload(const struct offsite *s, const struct transfer *t,
+                         const char *command)
+{
+    struct buf path = { 0 };
+
+    read_file(path_of(s->backups, UPLOADING).text, &path);
+    buf_put_u8(&path, '\0');
+    const char *text = (const char *) path.ptr;
+    const int status = access(text, R_OK) == 0 ? upload_file(s, t, command, text) : 0;
+
+    buf_fini(&path);
+    return status;
+}
+
+static int expect_listed(const struct offsite *s, const struct options *o, const char *name)
+{
+    for (size_t i = 0; i < offsite_count(s); i++) {
+        if (strcmp(offsite_at(s, i)->name, name) == 0) return 0;
+    }
+    report_note(o->command,
+                "the backup failed: the `list` command does not show %s after its upload; "
+                "`upload` and `list` must use the same place",
+                name);
+    return CLI_FAILED;
+}
+
+/* A file that precedes every uploaded backup is useless there, or has expired there. */
+static int upload_archive(const struct offsite *s, const struct transfer *t,
+                          const char *command)
+{
+    const int64_t oldest_s = offsite_at(s, offsite_count(s) - 1)->time_s - ARCHIVE_LEAD_S;
+    struct buf local = { 0 }, there = ranges_of(&s->archived);
+    int status = list_local(s, t->o, &local);
+    struct stat file;
+
+    EACH_FILE(f, &local)
+    {
+        if (status != 0 || is_covered(&there, f)) continue;
+        const struct path path = archived_path(s, f);
+
+        if (stat(path.text, &file) == 0 && file.st_mtime >= oldest_s)
+            status = upload_file(s, t, command, path.text);
+    }
+    buf_fini(&local);
+    buf_fini(&there);
+    return status;
+}
+
+int offsite_upload(struct offsite *s, const struct transfer *t, const char *command,
+                   const char *name)
+{
+    int status = repeat_upload(s, t, command);
+
+    if (status == 0) status = upload_file(s, t, command, path_of(s->backups, name).text);
+    if (status == 0) status = offsite_list(s, t);
+    if (status == 0) status = expect_listed(s, t->o, name);
+    return status == 0 && s->archive[0] != '\0' ? upload_archive(s, t, command) : status;
+}
+
+/* --- downloads --- */
+
+/* The file gets the owner of its directory, because the server and the backup job must read it. */
+static int download(const struct offsite *s, const struct transfer *t, const char *folder,
+                    const char *path)
+{
+    struct path part = path_of(folder, "download-XXXXXX.part");
+    struct stat owner;
+
+    const int fd = mkostemps(part.text, (int) strlen(".part"), O_CLOEXEC);
+    if (fd < 0) return backup_report_error(t->o, folder, "write to it");
+    int status = transfer_to_file(t, "download", s->download, path, fd);
+
+    if (status == 0 &&
+        (stat(folder, &owner) != 0 || fchown(fd, owner.st_uid, owner.st_gid) != 0 ||
+         fsync(fd) != 0 || rename(part.text, path) != 0))
+        status = backup_report_error(t->o, path, "write it");
+    close(fd);
+    if (status != 0) (void) unlink(part.text);
+    return status;
+}
+
+int offsite_download_backup(const struct offsite *s, const struct transfer *t,
+                            const char *name)
+{
+    const struct path path = path_of(s->backups, name);
+
+    if (catalog_examine(s->backups, name).state == CATALOG_BACKUP) return 0;
+    report_note(t->o->command, "downloading %s", name);
+    const int status = download(s, t, s->backups, path.text);
+
+    if (status != 0 || catalog_examine(s->backups, name).state == CATALOG_BACKUP)
+        return status;
+    (void) unlink(path.text);
+    report_note(t->o->command,
+                "the download of %s is not a complete backup; check that `download` undoes "
+                "what `upload` does, or choose an earlier backup",
+                name);
+    return CLI_FAILED;
+}
+
+/* Later slots count whichever cluster ID they have, because a successor's revocations do. */
+int offsite_download_archive(const struct offsite *s, const struct transfer *t,
+                             const struct catalog_entry *backup)
+{
+    if (s->archive[0] == '\0') return 0;
+    struct buf local = { 0 };
+    int status = list_local(s, t->o, &local);
+    struct buf here = ranges_of(&local);
+
+    EACH_FILE(f, &s->archived)
+    {
+        if (status == 0 && f->last >= backup->slot && !is_covered(&here, f))
+            status = download(s, t, s->archive, archived_path(s, f).text);
+    }
+    buf_fini(&local);
+    buf_fini(&here);
+    return status;
+}

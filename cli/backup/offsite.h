@@ -1,0 +1,66 @@
+/* offsite.h -- keeps copies of the backups and the archive at another site.
+ *
+ * The operator provides three shell commands, which upload, download and list files by name. The
+ * other site is the only record of what was uploaded, so any host can continue another's work.
+ * Downloads go to the host's own directories, where every command that restores finds them.
+ *
+ * The functions that return an int print any error, and return the exit status. */
+#ifndef CLI_BACKUP_OFFSITE_H
+#define CLI_BACKUP_OFFSITE_H
+
+#include "cli/backup/catalog.h"
+#include "cli/backup/upload.h"
+#include "core/archive/replay.h"
+
+#define UPLOAD_OFF "off"
+
+enum { OFFSITE_VALUE_MAX = 2048 };
+
+struct offsite_backup {
+    char name[BACKUP_FILE_NAME_MAX];
+    int64_t time_s; /* from the name */
+};
+
+struct offsite {
+    /* From HOST_BACKUP_CONFIG; "" if absent. */
+    char cluster[OFFSITE_VALUE_MAX], backups[OFFSITE_VALUE_MAX], archive[OFFSITE_VALUE_MAX];
+    char download[OFFSITE_VALUE_MAX], list[OFFSITE_VALUE_MAX];
+    /* From offsite_list(): */
+    struct buf found;    /* struct offsite_backup, newest first */
+    struct buf archived; /* struct archived_file, sorted */
+};
+
+/* Reads the settings of this host. If `folder` is not its backup directory, all stay empty. */
+void offsite_init(struct offsite *s, const char *folder);
+void offsite_fini(struct offsite *s);
+
+static inline bool offsite_is_set(const struct offsite *s)
+{
+    return s->list[0] != '\0';
+}
+
+static inline size_t offsite_count(const struct offsite *s)
+{
+    return s->found.len / sizeof(struct offsite_backup);
+}
+
+static inline const struct offsite_backup *offsite_at(const struct offsite *s, size_t i)
+{
+    return (const struct offsite_backup *) (const void *) s->found.ptr + i;
+}
+
+int offsite_list(struct offsite *s, const struct transfer *t);
+
+/* Uploads the new backup `name`, checks that it arrived, and uploads the archive files whose slots
+ * the other site lacks. An upload that failed earlier is repeated first. */
+int offsite_upload(struct offsite *s, const struct transfer *t, const char *command,
+                   const char *name);
+
+/* After offsite_list(). They skip what this host already has. */
+int offsite_download_backup(const struct offsite *s, const struct transfer *t,
+                            const char *name);
+/* Downloads what a restore of this backup reads: the archive from its slot on. */
+int offsite_download_archive(const struct offsite *s, const struct transfer *t,
+                             const struct catalog_entry *backup);
+
+#endif

@@ -1,0 +1,275 @@
+#include "cli/deploy/bundle_writer.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/auth/cert.h"
+#include "cli/auth/text_file.h"
+#include "cli/common/report.h"
+#include "cli/deploy/bundle.h"
+#include "cli/deploy/pem_summary.h"
+#include "cli/deploy/settings.h"
+#include "core/base/errors.h"
+#include "core/base/text.h"
+#include "core/tls/base64.h"
+#include "core/tls/cert_generate.h"
+#include "core/tls/names.h"
+
+enum { JOIN_BYTES_MAX = 500 }; /* what the server accepts */
+
+/* --- settings --- */
+
+static int read_settings(const struct directory *d, const char *name, const char *suffix,
+                         struct buf *text)
+{
+    const struct file_path path = path_of(d->path, name, suffix);
+    const int status = text_file_read(d->o, path.text, text);
+    struct settings each = settings_of(buf_bytes(text));
+
+    while (settings_next(&each)) continue;
+    if (status != CLI_OK || each.mistake == NULL) return status;
+    return report_usage(d->o->command, "%s, line %u: %s %s", path.text, each.reader.line,
+                        each.at.key, each.mistake);
+}
+
+/* A server that is alone names itself, which is never a way to create a cluster. */
+static void put_join(struct buf *text, const struct directory *d, const char *host)
+{
+    char address[SERVER_TEXT_MAX];
+    size_t len = 0;
+
+    for (size_t i = 0; i < d->count; i++) {
+        directory_client_of(d, d->hosts[i], address);
+        if ((d->count > 1 && strcmp(d->hosts[i], host) == 0) ||
+            len + strlen(address) > JOIN_BYTES_MAX)
+            continue;
+        buf_printf(text, "%s%s", len == 0 ? "join = " : ", ", address);
+        len += strlen(address) + 2;
+    }
+    buf_put_u8(text, '\n');
+}
+
+/* Later layers override earlier ones, and an empty value removes a setting. */
+static void put_layers(struct buf *text, const struct buf *layers, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        for (struct settings each = settings_of(buf_bytes(&layers[i]));
+             settings_next(&each);) {
+            bool counts = each.at.value.len > 0;
+
+            for (size_t later = i + 1; later < count; later++)
+                counts &= settings_find(buf_bytes(&layers[later]), each.at.key).ptr == NULL;
+            if (counts) buf_printf(text, "%.*s\n", PRINTED(each.line));
+        }
+    }
+}
+
+static int put_settings(struct buf *text, const struct directory *d, const char *host,
+                        bool joins)
+{
+    enum { DEFAULTS, COMMON, OWN, LAYERS };
+    struct buf layers[LAYERS] = { 0 };
+    int status = read_settings(d, DIRECTORY_COMMON, "", &layers[COMMON]);
+
+    if (status == CLI_OK) status = read_settings(d, host, ".conf", &layers[OWN]);
+    host_put_defaults(&layers[DEFAULTS], host);
+    if (joins || settings_find(buf_bytes(&layers[OWN]), "members").len == 0)
+        put_join(&layers[DEFAULTS], d, host);
+    put_layers(text, layers, LAYERS);
+    for (size_t i = 0; i < LAYERS; i++) buf_fini(&layers[i]);
+    return status;
+}
+
+/* --- files --- */
+
+static int put_file(struct buf *text, const struct directory *d, const char *folder,
+                    const char *name)
+{
+    struct buf content = { 0 };
+
+    if (!host_bundle_is_file_name(bytes_str(name))) {
+        return report_usage(
+            d->o->command, "%s/%s: a file's name must consist of letters, digits and . _ -",
+            folder, name);
+    }
+    const int status = text_file_read(d->o, path_of(folder, name, "").text, &content);
+
+    buf_printf(text, "file = %s:", name);
+    base64_put(text, buf_bytes(&content));
+    buf_put_u8(text, '\n');
+    tls_wipe(&content);
+    return status;
+}
+
+static int put_files(struct buf *text, const struct directory *d)
+{
+    const struct file_path folder = path_of(d->path, "files", "");
+    struct dirent **files;
+
+    if (!file_exists(folder.text)) return CLI_OK;
+    const int count = scandir(folder.text, &files, NULL, alphasort);
+    int status = count < 0 ? file_fail(d->o, "read", folder.text) : CLI_OK;
+
+    for (int i = 0; i < count; i++) {
+        if (status == CLI_OK && files[i]->d_name[0] != '.')
+            status = put_file(text, d, folder.text, files[i]->d_name);
+        free(files[i]);
+    }
+    if (count >= 0) free(files);
+    return status;
+}
+
+/* --- the certificate --- */
+
+static int summarize(const struct directory *d, const char *name, struct pem_summary *s)
+{
+    struct buf text = { 0 };
+    const int status = file_read_if_exists(d->o, path_of(d->path, name, "").text, &text);
+
+    *s = pem_summarize(buf_bytes(&text));
+    tls_wipe(&text);
+    return status;
+}
+
+/* If the CA was replaced by hand, the directory may still have the old key. */
+static int read_ca(const struct directory *d, struct pem_summary *ca)
+{
+    struct pem_summary trusted;
+    int status = summarize(d, CERT_CA_KEY, ca);
+
+    if (status == CLI_OK) status = summarize(d, DEPLOY_ACCESS_FILE, &trusted);
+    if (status != CLI_OK || trusted.roots[0] == '\0' ||
+        first_word_missing(ca->roots, trusted.roots, "").len == 0)
+        return status;
+    report_note(
+        d->o->command,
+        "%s/" DEPLOY_ACCESS_FILE " does not trust the CA in %s/" CERT_CA_KEY
+        ". Put the cluster's current ca.key and ca.pem into the directory, or, if "
+        "that CA is right, run `tidelock cert trust %s/ca.pem %s/" DEPLOY_ACCESS_FILE "`",
+        d->path, d->path, d->path, d->path);
+    return CLI_CONFLICT;
+}
+
+static int issue(struct buf *text, const struct directory *d, const char *host,
+                 struct bytes names)
+{
+    char why[TLS_WHY_MAX];
+    struct buf all = { 0 };
+    int status = CLI_OK;
+
+    buf_put_text(&all, host);
+    for (struct bytes rest = names; rest.len > 0 && status == CLI_OK;) {
+        const struct bytes name = text_trim(bytes_cut(&rest, ','));
+        const enum tls_name_kind kind = tls_name_kind_of(name);
+
+        buf_printf(&all, ",%.*s", PRINTED(name));
+        if (kind == TLS_NAME_DNS || kind == TLS_NAME_IP) continue;
+        status =
+            report_usage(d->o->command, "names: '%.*s' is not a DNS name or an IP address",
+                         PRINTED(name));
+    }
+    buf_put_u8(&all, '\0');
+    if (status == CLI_OK && !tls_issue_server(path_of(d->path, CERT_CA_KEY, "").text,
+                                              (const char *) all.ptr, text, why))
+        status = report_error(d->o->command, ERR_CONFIG, why);
+    buf_fini(&all);
+    return status;
+}
+
+static int put_certificate(struct buf *text, const struct directory *d, const char *host,
+                           const struct pem_summary *ca)
+{
+    struct buf old = { 0 }, pem = { 0 };
+    struct pem_part part;
+    int status = file_read_if_exists(d->o, path_of(d->path, host, ".bundle").text, &old);
+    const struct bytes names = settings_find(buf_bytes(text), "names");
+    const struct pem_summary had = pem_summarize(buf_bytes(&old));
+
+    if (had.issuer[0] != '\0' &&
+        (ca->roots[0] == '\0' || word_is_among(had.issuer, ca->roots)) &&
+        bytes_equal(names, settings_find(buf_bytes(&old), "names"))) {
+        for (struct pem_reader r = { .rest = buf_bytes(&old) }; pem_next(&r, &part);) {
+            if (part.label.ptr != NULL) buf_put_bytes_raw(&pem, part.source);
+        }
+    } else if (status == CLI_OK) {
+        status = issue(&pem, d, host, names);
+    }
+    buf_put_u8(text, '\n');
+    buf_put_bytes_raw(text, buf_bytes(&pem));
+    tls_wipe(&old);
+    tls_wipe(&pem);
+    return status;
+}
+
+/* --- bundles --- */
+
+static int check_bundle(const struct directory *d, const char *host, struct bytes text)
+{
+    struct host_bundle *b = mem_zalloc(sizeof *b);
+    const int status =
+        host_bundle_parse(d->o, path_of(d->path, host, ".bundle").text, text, b);
+
+    host_bundle_fini(b);
+    free(b);
+    return status;
+}
+
+static int put_bundle(struct buf *text, const struct directory *d, const char *host,
+                      const struct bundle_extras *extras)
+{
+    struct pem_summary ca, retired;
+    int status = read_ca(d, &ca);
+
+    buf_put_text(
+        text,
+        "# Tidelock bundle. Keep it secret: it gives full access to the cluster.\n"
+        "# `tidelock deploy` overwrites it. Change cluster.conf or HOST.conf instead.\n");
+    if (status == CLI_OK) status = put_settings(text, d, host, false);
+    if (extras != NULL) {
+        buf_put_bytes_raw(text, strcmp(host, extras->first_host) == 0 ? extras->of_first
+                                                                      : extras->of_others);
+    }
+    if (status == CLI_OK) status = summarize(d, DIRECTORY_RETIRED, &retired);
+    if (status == CLI_OK && retired.roots[0] != '\0')
+        buf_printf(text, "retired-cas = %s\n", retired.roots);
+    if (status == CLI_OK) status = put_files(text, d);
+    if (status == CLI_OK) status = put_certificate(text, d, host, &ca);
+    return status == CLI_OK ? check_bundle(d, host, buf_bytes(text)) : status;
+}
+
+int bundle_write_all(const struct directory *d, const struct bundle_extras *extras)
+{
+    struct buf texts[DIRECTORY_HOSTS_MAX] = { 0 };
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < d->count && status == CLI_OK; i++)
+        status = put_bundle(&texts[i], d, d->hosts[i], extras);
+    for (size_t i = 0; i < d->count; i++) {
+        if (status == CLI_OK)
+            status = file_store(d->o, path_of(d->path, d->hosts[i], ".bundle").text,
+                                buf_bytes(&texts[i]));
+        tls_wipe(&texts[i]);
+    }
+    return status;
+}
+
+/* It has no secret, because the host may no longer be trusted. */
+int bundle_write_eraser(const struct directory *d, const char *host)
+{
+    struct buf all = { 0 }, text = { 0 };
+    int status = put_settings(&all, d, host, true);
+
+    buf_put_text(&text,
+                 "# Tidelock bundle. Installing it erases a removed host.\nerase = yes\n");
+    for (struct settings each = settings_of(buf_bytes(&all)); settings_next(&each);) {
+        if (word_is_among(each.at.key,
+                          "host peer advertise-peer join data backups archive"))
+            buf_printf(&text, "%.*s\n", PRINTED(each.line));
+    }
+    if (status == CLI_OK)
+        status = file_store(d->o, path_of(d->path, host, ".bundle").text, buf_bytes(&text));
+    tls_wipe(&all);
+    buf_fini(&text);
+    return status;
+}

@@ -1,0 +1,312 @@
+/* change.c -- the `tidelock deploy` commands that change a cluster's directory, and then write its
+ * bundles anew. Only `remove`, and adding a host that was removed, contact the cluster. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "cli/backup/choice.h"
+#include "cli/commands.h"
+#include "cli/common/clock.h"
+#include "cli/common/credentials.h"
+#include "cli/common/report.h"
+#include "cli/deploy/bundle.h"
+#include "cli/deploy/bundle_writer.h"
+#include "cli/deploy/ca.h"
+#include "cli/deploy/members.h"
+#include "cli/deploy/settings.h"
+#include "cli/deploy/steps.h"
+#include "core/tls/cert_generate.h"
+
+/* After the initial hosts have changed, a host without data must never create a cluster. */
+#define FOUNDING_KEYS MEMBERSHIP_KEYS " administrator"
+
+static struct directory dir;
+
+static int open_directory(const struct options *o)
+{
+    for (size_t i = 1; i < o->words_count; i++) {
+        const int status = host_name_check(o, o->words[i]);
+
+        if (status != CLI_OK) return status;
+    }
+    return directory_open(&dir, o, o->words[0]);
+}
+
+/* Lists `first`, unless it is NULL, before the other hosts. */
+static int print_all(const struct options *o, const char *first, const char *advice)
+{
+    const char *hosts[DIRECTORY_HOSTS_MAX + 1] = { first };
+    size_t count = first != NULL;
+
+    for (size_t i = 0; i < dir.count; i++) {
+        if (first == NULL || strcmp(dir.hosts[i], first) != 0)
+            hosts[count++] = dir.hosts[i];
+    }
+    return steps_print(o,
+                       (struct steps){ .hosts = hosts, .count = count, .advice = advice });
+}
+
+static struct options as_administrator(const struct options *o)
+{
+    static struct file_path access;
+    struct options admin = *o;
+
+    if (options_given(o, FLAG_ACCESS)) return admin;
+    access = path_of(dir.path, DEPLOY_ACCESS_FILE, "");
+    admin.given |= FLAG_BIT(ACCESS);
+    admin.text[FLAG_ACCESS] = access.text;
+    credentials_take(&admin);
+    return admin;
+}
+
+static bool was_removed(const struct options *o, const char *host)
+{
+    struct buf bundle = { 0 };
+
+    (void) file_read_if_exists(o, path_of(dir.path, host, ".bundle").text, &bundle);
+    const bool erases = settings_find(buf_bytes(&bundle), "erase").len > 0;
+
+    tls_wipe(&bundle);
+    return erases && directory_find(&dir, host) == NULL;
+}
+
+static int report_unknown(const struct options *o, const char *host)
+{
+    report_note(o->command, "%s is not a host of this cluster: %s/%s.conf does not exist",
+                host, dir.path, host);
+    return CLI_NOT_FOUND;
+}
+
+/* --- deploy update and ca --- */
+
+int command_deploy_update(const struct options *o)
+{
+    int status = open_directory(o);
+
+    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    return status == CLI_OK ? print_all(o, NULL, NULL) : status;
+}
+
+int command_deploy_ca(const struct options *o)
+{
+    int status = open_directory(o);
+
+    if (status == CLI_OK) status = ca_replace(&dir);
+    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status != CLI_OK) return status;
+    return print_all(
+        o, NULL,
+        "First add ca.pem to every client's access file, with `tidelock cert trust`.\n"
+        "Install the bundles at the same time, because each host waits for the others.\n"
+        "Afterwards, run `tidelock cert trust --only` on the access files and "
+        "admin.access.\n");
+}
+
+/* --- deploy add, replace and remove --- */
+
+static int add_host(const struct options *o, const char *host, struct buf *settings)
+{
+    char peer[SERVER_TEXT_MAX], why[SERVERS_WHY_MAX];
+    struct servers servers;
+    int status = CLI_OK;
+
+    if (options_given(o, FLAG_SERVERS) && directory_find(&dir, host) == NULL) {
+        if (servers_parse_why(o->servers, &servers, why) != 0)
+            return report_usage(o->command, "--servers: %s", why);
+        for (size_t i = 0; i < servers.count; i++)
+            buf_printf(settings, "%s%s",
+                       i > 0 ? ", " : "join = ", server_text(&servers.at[i], peer));
+        buf_put_u8(settings, '\n');
+    }
+    directory_peer_of(&dir, host, peer);
+    if (was_removed(o, host)) {
+        const struct options admin = as_administrator(o);
+
+        status = members_readmit(&admin, peer);
+    }
+    if (status == CLI_OK) status = directory_drop_settings(&dir, "replaces", peer);
+    return status == CLI_OK ? directory_add(&dir, host, buf_bytes(settings)) : status;
+}
+
+static int print_new(const struct options *o, const char *given, const char *advice)
+{
+    const char *host = directory_find(&dir, given);
+
+    return steps_print(o, (struct steps){ &host, 1, true, advice });
+}
+
+int command_deploy_add(const struct options *o)
+{
+    struct buf settings = { 0 };
+    int status = open_directory(o);
+
+    if (status == CLI_OK) status = add_host(o, o->words[1], &settings);
+    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    buf_fini(&settings);
+    return status == CLI_OK ? print_new(o, o->words[1], NULL) : status;
+}
+
+static int remove_host(const char *given)
+{
+    char host[HOST_BYTES_MAX + 1];
+
+    snprintf(host, sizeof host, "%s", directory_find(&dir, given));
+    /* A server that is alone refuses `join`. */
+    const int status =
+        dir.count > 2 ? directory_drop_settings(&dir, FOUNDING_KEYS, NULL) : CLI_OK;
+
+    return status == CLI_OK ? directory_remove(&dir, host) : status;
+}
+
+static int replace_host(const struct options *o, const char *old, const char *fresh)
+{
+    char peer[SERVER_TEXT_MAX];
+    struct buf settings = { 0 };
+
+    directory_peer_of(&dir, directory_find(&dir, old), peer);
+    buf_printf(&settings, "replaces = %s\n", peer);
+    const int status = add_host(o, fresh, &settings);
+
+    buf_fini(&settings);
+    return status == CLI_OK ? remove_host(old) : status;
+}
+
+int command_deploy_replace(const struct options *o)
+{
+    const char *old = o->words[1], *fresh = o->words[2];
+    int status = open_directory(o);
+
+    if (status != CLI_OK) return status;
+    if (strcasecmp(old, fresh) == 0)
+        return report_usage(o->command,
+                            "to rebuild a host at its address, install its bundle");
+    if (directory_find(&dir, old) != NULL) status = replace_host(o, old, fresh);
+    else if (!was_removed(o, old) || directory_find(&dir, fresh) == NULL)
+        status = report_unknown(o, old);
+    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status != CLI_OK) return status;
+    return print_new(
+        o, fresh, "If the old host still exists, install its bundle last, to erase it.\n");
+}
+
+int command_deploy_remove(const struct options *o)
+{
+    char peer[SERVER_TEXT_MAX];
+    int status = open_directory(o);
+
+    if (status != CLI_OK) return status;
+    const char *host = directory_find(&dir, o->words[1]);
+    const struct options admin = as_administrator(o);
+
+    if (host == NULL && !was_removed(o, o->words[1])) return report_unknown(o, o->words[1]);
+    directory_peer_of(&dir, host != NULL ? host : o->words[1], peer);
+    status = members_remove(&admin, peer);
+    if (status == CLI_OK && host != NULL) status = remove_host(host);
+    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status != CLI_OK) return status;
+    return steps_print(
+        o, (struct steps){ &o->words[1], 1, false,
+                           "The server is no longer a member. If its host still "
+                           "exists, this bundle erases it.\n" });
+}
+
+/* --- deploy restore and recover --- */
+
+static bool is_listed(const struct options *o, const char *host)
+{
+    for (size_t i = 1; i < o->words_count; i++) {
+        if (strcasecmp(o->words[i], host) == 0) return true;
+    }
+    return false;
+}
+
+/* Makes the command's words the list of hosts. */
+static int set_hosts(const struct options *o)
+{
+    int status = CLI_OK;
+
+    for (size_t i = 1; i < o->words_count && status == CLI_OK; i++)
+        status = directory_add(&dir, o->words[i], BYTES_LIT(""));
+    for (size_t i = dir.count; i-- > 0 && status == CLI_OK;) {
+        if (!is_listed(o, dir.hosts[i])) status = remove_host(dir.hosts[i]);
+    }
+    return status;
+}
+
+/* The flags of `tidelockd restore` or `recover`, separated by commas. */
+static void put_flags(struct buf *text, const struct options *o)
+{
+    buf_put_text(text, "rebuild-flags = ");
+    if (options_given(o, FLAG_TO_TIME))
+        buf_printf(text, "--to-time,%s,", o->text[FLAG_TO_TIME]);
+    if (options_given(o, FLAG_TO_ZXID))
+        buf_printf(text, "--to-zxid,%" PRIu64 ",", o->number[FLAG_TO_ZXID]);
+    if (options_given(o, FLAG_SKIP_IDS))
+        buf_printf(text, "--skip-ids,%" PRIu64 ",", o->number[FLAG_SKIP_IDS]);
+    if (options_given(o, FLAG_ACCEPT_LOSS)) buf_put_text(text, "--accept-loss,");
+    if (options_given(o, FLAG_FORCE)) buf_put_text(text, "--force-new-cluster,");
+    buf_put_u8(text, '\n');
+}
+
+static int write_rebuild(const struct options *o, const char *kind, const char *first)
+{
+    char address[SERVER_TEXT_MAX];
+    struct buf texts[2] = { 0 };
+    const uint64_t id = clock_utc_ms();
+
+    directory_client_of(&dir, first, address);
+    for (size_t i = 0; i < 2; i++) {
+        buf_printf(&texts[i], "rebuild = %s\nrebuild-id = %" PRIu64 "\nrebuild-on = %s\n",
+                   i == 0 ? kind : "join", id, address);
+        if (options_given(o, FLAG_RESTORE_FROM))
+            buf_printf(&texts[i], "rebuild-from = \"%s\"\n", o->text[FLAG_RESTORE_FROM]);
+        put_flags(&texts[i], o);
+    }
+    const int status = bundle_write_all(
+        &dir, &(struct bundle_extras){ first, buf_bytes(&texts[0]), buf_bytes(&texts[1]) });
+
+    buf_fini(&texts[0]);
+    buf_fini(&texts[1]);
+    return status;
+}
+
+static int rebuild(const struct options *o, const char *kind, bool sets_hosts)
+{
+    int status = sets_hosts ? set_hosts(o) : CLI_OK;
+
+    if (status == CLI_OK)
+        status = directory_drop_settings(&dir, FOUNDING_KEYS " replaces", NULL);
+    if (status != CLI_OK) return status;
+    if (dir.count == 0)
+        return report_usage(o->command, "%s lists no hosts: name them", dir.path);
+    const char *first =
+        o->words_count > 1 ? directory_find(&dir, o->words[1]) : dir.hosts[0];
+
+    status = write_rebuild(o, kind, first);
+    if (status != CLI_OK) return status;
+    return print_all(o, first,
+                     "The first host rebuilds the cluster, so begin with its bundle.\n");
+}
+
+int command_deploy_restore(const struct options *o)
+{
+    const char *from = options_text(o, FLAG_RESTORE_FROM, "/");
+    struct replay_ask target = { 0 };
+    int status = backup_target_read(o, &target);
+
+    if (status != CLI_OK) return status;
+    if (from[0] != '/' || strpbrk(from, "\"\r\n") != NULL)
+        return report_usage(o->command, "--from must be a full path on the first host");
+    status = open_directory(o);
+    return status == CLI_OK ? rebuild(o, "restore", o->words_count > 1) : status;
+}
+
+int command_deploy_recover(const struct options *o)
+{
+    const int status = open_directory(o);
+
+    if (status != CLI_OK) return status;
+    if (directory_find(&dir, o->words[1]) == NULL) return report_unknown(o, o->words[1]);
+    return rebuild(o, "recover", o->words_count > 2);
+}

@@ -1,0 +1,84 @@
+/* erase.c -- erases a host that was removed from its cluster.
+ *
+ * The cluster must confirm the removal, so an old bundle cannot erase a host that was added again.
+ * The certificate is deleted last, so an interrupted command can still ask. */
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/report.h"
+#include "cli/deploy/host.h"
+#include "cli/deploy/members.h"
+#include "cli/deploy/program.h"
+#include "core/base/os_file.h"
+
+static int expect_removed(const struct host *h)
+{
+    struct options others = h->o;
+    struct found_member m;
+
+    others.servers = h->bundle.join;
+    others.timeout_ms = (uint32_t) options_number(&h->o, FLAG_TIMEOUT, 10000);
+    const int status = members_find(&others, host_bundle_peer(&h->bundle), &m);
+
+    if (status != CLI_OK) {
+        report_note(h->o.command,
+                    "the cluster did not confirm that this host was removed" NOT_CHANGED
+                    ". To erase it anyway, pass --force");
+        return status;
+    }
+    if (m.id == 0) return CLI_OK;
+    report_note(h->o.command, "this host is still a member" NOT_CHANGED
+                              ". First install the bundle of the "
+                              "host that replaces it, or run `tidelock deploy remove`");
+    return CLI_CONFLICT;
+}
+
+/* Other hosts may use a directory that the operator has chosen or mounted. */
+static void erase_if_local(const struct host *h, const char *path, const char *usual)
+{
+    struct stat own, parent;
+
+    if (stat(path, &own) != 0) return;
+    if (strcmp(path, usual) == 0 && stat("/var/lib", &parent) == 0 &&
+        own.st_dev == parent.st_dev)
+        os_remove_tree(path);
+    else report_note(h->o.command, "%s was kept, because other hosts may share it", path);
+}
+
+static int disable_units(const struct host *h)
+{
+    if (h->has_systemd &&
+        (PROGRAM_RUN("systemctl", "disable", "--now", "--quiet", "tidelockd.service",
+                     "tidelock-backup.timer") != 0 ||
+         PROGRAM_RUN("systemctl", "stop", "tidelock-backup.service") != 0)) {
+        report_note(h->o.command, "systemctl could not disable the units");
+        return CLI_FAILED;
+    }
+    return host_stop_server(h);
+}
+
+int host_erase(struct host *h)
+{
+    static const char *const own[] = { HOST_SERVER_DROPIN, HOST_TIMER_DROPIN,
+                                       HOST_JOB_DROPIN,    HOST_CONFIG,
+                                       HOST_BACKUP_CONFIG, HOST_JOB_ENV,
+                                       HOST_FILES,         HOST_ETC };
+    const struct host_bundle *b = &h->bundle;
+    struct file_path member;
+
+    if (!file_exists(HOST_PEM) && !file_exists(HOST_CONFIG)) return CLI_OK;
+    int status = host_is_forced(h) ? CLI_OK : expect_removed(h);
+
+    if (status == CLI_OK) status = disable_units(h);
+    if (status != CLI_OK) return status;
+    snprintf(member.text, sizeof member.text, "%.3000s.member", b->data);
+    os_remove_tree(b->data);
+    os_remove_tree(member.text);
+    erase_if_local(h, b->backups, DEPLOY_BACKUPS);
+    erase_if_local(h, b->archive, DEPLOY_ARCHIVE);
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) os_remove_tree(own[i]);
+    if (!host_has_data(h) && !file_exists(HOST_PEM)) return CLI_OK;
+    report_note(h->o.command, "cannot delete all files in %s and " HOST_ETC, b->data);
+    return CLI_FAILED;
+}

@@ -1,0 +1,277 @@
+#include "cli/deploy/host_data.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/backup/choice.h"
+#include "cli/common/report.h"
+#include "cli/deploy/settings.h"
+#include "core/archive/directory.h"
+#include "core/base/text.h"
+
+#define RECORD         HOST_ETC "/rebuilt"
+#define RESTORE_CONFIG HOST_ETC "/restore.conf"
+
+enum { WORDS_MAX = 24 };
+
+/* --- the other hosts --- */
+
+/* `addresses` is the value of `join` or `members`. Appends why each host is of no use to `why`. */
+static bool find_cluster(const char *addresses, struct buf *why)
+{
+    char text[SERVER_TEXT_MAX];
+    struct server server;
+    struct probe p;
+
+    for (struct bytes rest = bytes_str(addresses); rest.len > 0;) {
+        struct bytes address = bytes_cut(&rest, ',');
+        const bool is_peer = memchr(address.ptr, '=', address.len) != NULL;
+
+        if (is_peer) (void) bytes_cut(&address, '=');
+        if (!server_parse(text_trim(address), &server)) continue;
+        if (is_peer) strcpy(server.port, SERVER_PORT_DEFAULT);
+        const bool responds =
+            host_probe_other(bytes_str(server_text(&server, text)), HOST_PEM, &p);
+
+        if (responds && p.leader != 0) return true;
+        if (why != NULL)
+            buf_printf(why, "\n  %s: %s", text, responds ? "no leader" : p.why);
+    }
+    return false;
+}
+
+static int expect_cluster(const struct host *h, const char *addresses, bool waits)
+{
+    struct buf why = { 0 };
+    bool found = find_cluster(addresses, &why);
+
+    if (!found && waits)
+        report_note(h->o.command, "waiting for %s to rebuild the cluster", addresses);
+    while (!found && waits && host_may_wait(h)) found = find_cluster(addresses, NULL);
+    if (!found) {
+        report_note(
+            h->o.command,
+            "this server cannot join, because no host with a leader accepts it. After a "
+            "TLS error, check that the bundle is from the current CA. If all hosts were "
+            "lost, run `tidelock deploy restore`.%.*s",
+            PRINTED(why));
+    }
+    buf_fini(&why);
+    return found ? CLI_OK : CLI_UNREACHABLE;
+}
+
+/* --- a new cluster --- */
+
+static int find_backups(const struct host *h, bool *found)
+{
+    const struct transfer t = transfer_begin(&h->o, NULL);
+    struct offsite offsite;
+    struct catalog local;
+
+    if (!catalog_read(&local, h->bundle.backups))
+        return file_fail(&h->o, "read", h->bundle.backups);
+    for (size_t i = 0; i < local.count; i++)
+        *found |= strcmp(local.at[i].cluster, h->bundle.cluster) == 0;
+    free(local.at);
+    offsite_init(&offsite, h->bundle.backups);
+    const int status = offsite_is_set(&offsite) ? offsite_list(&offsite, &t) : CLI_OK;
+
+    *found |= offsite_count(&offsite) > 0;
+    offsite_fini(&offsite);
+    return status;
+}
+
+static int expect_first_start(const struct host *h)
+{
+    bool has_backups = false;
+
+    if (host_is_forced(h) || find_cluster(h->bundle.members, NULL)) return CLI_OK;
+    const int status = find_backups(h, &has_backups);
+
+    if (status != CLI_OK || !has_backups) return status;
+    report_note(h->o.command,
+                "the server was not started: there are backups of the cluster %s, and this "
+                "bundle would create an empty one. Start the other hosts, or run `tidelock "
+                "deploy restore`. To begin without data, pass --force",
+                h->bundle.cluster);
+    return CLI_CONFLICT;
+}
+
+/* --- rebuilding --- */
+
+struct words {
+    const char *at[WORDS_MAX]; /* the first is for the program */
+    size_t count;
+    char flags[HOST_BUNDLE_VALUE_MAX];
+};
+
+static void add_word(struct words *w, const char *word)
+{
+    if (w->count < WORDS_MAX - 2) w->at[++w->count] = word;
+}
+
+static void begin_words(struct words *w, const struct host *h, const char *config)
+{
+    char *rest = NULL;
+
+    *w = (struct words){ 0 };
+    add_word(w, h->bundle.rebuild);
+    add_word(w, "--config");
+    add_word(w, config);
+    memcpy(w->flags, h->bundle.rebuild_flags, sizeof w->flags);
+    for (char *flag = strtok_r(w->flags, ",", &rest); flag != NULL;
+         flag = strtok_r(NULL, ",", &rest))
+        add_word(w, flag);
+}
+
+static int set_aside(const struct host *h)
+{
+    const int status = host_stop_server(h);
+
+    if (status != CLI_OK || !host_has_data(h)) return status;
+    return HOST_RUN_SERVER(h, "set-aside", "--data", h->bundle.data);
+}
+
+static struct replay_ask target_of(const struct words *w)
+{
+    struct replay_ask target = { 0 };
+
+    for (size_t i = 1; i < w->count; i++) {
+        if (strcmp(w->at[i], "--to-time") == 0)
+            (void) replay_parse_time(w->at[i + 1], &target.to_time_ms);
+        if (strcmp(w->at[i], "--to-zxid") == 0)
+            target.to_zxid = strtoull(w->at[i + 1], NULL, 10);
+    }
+    return target;
+}
+
+/* The other site has no later changes than the backup, so nothing can be gained by waiting. */
+static bool is_newer_than_archive(const struct backup_choice *c)
+{
+    struct buf files = { 0 };
+    const bool is_newer =
+        offsite_is_set(&c->offsite) && c->entry.state == CATALOG_BACKUP &&
+        archived_list(c->offsite.archive, &c->entry.founding, &files) == 0 &&
+        files.len == 0;
+
+    buf_fini(&files);
+    return is_newer;
+}
+
+/* A restored server is the first member of its cluster. At its start, it then ignores `join`. */
+static int write_restore_config(const struct host *h)
+{
+    struct buf text = { 0 };
+
+    buf_put_text(&text, "id = 1\n");
+    for (struct settings each = settings_of(buf_bytes(&h->bundle.config));
+         settings_next(&each);) {
+        if (!word_is_among(each.at.key, MEMBERSHIP_KEYS " learner"))
+            buf_printf(&text, "%.*s\n", PRINTED(each.line));
+    }
+    const int status = file_store(&h->o, RESTORE_CONFIG, buf_bytes(&text));
+
+    buf_fini(&text);
+    return status;
+}
+
+static int restore(const struct host *h)
+{
+    const struct host_bundle *b = &h->bundle;
+    static struct backup_choice c;
+    struct words w;
+
+    begin_words(&w, h, RESTORE_CONFIG);
+    c = (struct backup_choice){
+        .o = &h->o, .target = target_of(&w), .cluster = b->cluster, .needs_offsite = true
+    };
+    int status =
+        backup_choose(&c, b->rebuild_from[0] != '\0' ? b->rebuild_from : b->backups);
+
+    add_word(&w, "--from");
+    add_word(&w, c.path);
+    if (is_newer_than_archive(&c)) add_word(&w, "--accept-loss");
+    offsite_fini(&c.offsite);
+    if (status == CLI_OK && access(c.path, R_OK) != 0)
+        status = file_fail(&h->o, "read", c.path);
+    if (status == CLI_OK) status = write_restore_config(h);
+    if (status == CLI_OK) status = set_aside(h);
+    if (status == CLI_OK) status = host_run_server(h, w.at);
+    (void) unlink(RESTORE_CONFIG);
+    if (status != CLI_OK) {
+        report_note(h->o.command,
+                    "the cluster was not restored. To choose another backup or "
+                    "to pass a flag, run `tidelock deploy restore` again");
+    }
+    return status;
+}
+
+static int recover(const struct host *h, const char *config)
+{
+    const int status = host_stop_server(h);
+    struct words w;
+
+    begin_words(&w, h, config);
+    add_word(&w, "--i-lost-the-majority");
+    return status == CLI_OK ? host_run_server(h, w.at) : status;
+}
+
+static int refuse_running(const struct host *h)
+{
+    report_note(
+        h->o.command,
+        "this bundle rebuilds a cluster that is running; its data was not changed. To "
+        "discard the cluster's state, first run `systemctl stop tidelockd` on all hosts. "
+        "Otherwise, get ordinary bundles from `tidelock deploy update`");
+    return CLI_CONFLICT;
+}
+
+static int carry_out(const struct host *h, const char *config)
+{
+    const struct host_bundle *b = &h->bundle;
+
+    if (strcmp(b->rebuild, "join") == 0) {
+        const int status = expect_cluster(h, b->rebuild_on, true);
+
+        return status == CLI_OK ? set_aside(h) : status;
+    }
+    if (find_cluster(b->join, NULL)) return refuse_running(h);
+    return strcmp(b->rebuild, "recover") == 0 ? recover(h, config) : restore(h);
+}
+
+/* Each `deploy restore` has a new ID. If only that differs and the cluster is running, the operator
+ * has repeated the whole procedure. */
+static int rebuild(const struct host *h, const char *config)
+{
+    const struct host_bundle *b = &h->bundle;
+    struct buf record = { 0 }, request = { 0 };
+    struct probe local;
+    int status = file_read_if_exists(&h->o, RECORD, &record);
+
+    buf_printf(&request, "%s on %s from %s with %s\n", b->rebuild, b->rebuild_on,
+               b->rebuild_from, b->rebuild_flags);
+    const bool is_alike = bytes_begin_with(buf_bytes(&record), buf_bytes(&request));
+
+    buf_printf(&request, "%s\n", b->rebuild_id);
+    const bool is_done =
+        bytes_equal(buf_bytes(&record), buf_bytes(&request)) && host_has_data(h);
+
+    if (status == CLI_OK && !is_done) {
+        if (!host_probe(h, &local) || local.leader == 0) status = carry_out(h, config);
+        else if (!is_alike) status = refuse_running(h);
+        else report_note(h->o.command, "this host was already rebuilt, and keeps its data");
+    }
+    if (status == CLI_OK) status = file_store(&h->o, RECORD, buf_bytes(&request));
+    buf_fini(&record);
+    buf_fini(&request);
+    return status;
+}
+
+int host_data_prepare(const struct host *h, const char *config)
+{
+    if (h->bundle.rebuild[0] != '\0') return rebuild(h, config);
+    if (host_has_data(h)) return CLI_OK;
+    if (h->bundle.join[0] == '\0') return expect_first_start(h);
+    return host_is_forced(h) ? CLI_OK : expect_cluster(h, h->bundle.join, false);
+}
