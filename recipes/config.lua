@@ -163,7 +163,7 @@ end
 
 -- `keep` nil: as many as before.
 local function store(tx, path, version, data, keep)
-  if tx:exists(path) then tx:set(path, data) else tx:create(path, data, PARENTS) end
+  if tx:exists(path) then tx:set(path, data or null) else tx:create(path, data, PARENTS) end
   if keep then set_keep(tx, path, keep) end
   keep_version(tx, path, version, tx.session)
   return { version = version, zxid = tx.zxid }

@@ -113,7 +113,10 @@ static void an_overwritten_note_deletes_no_other_node(void)
     IS(write_node(WANT_SET, formatted("/pay/q/calls/s%" PRIu64 "-2", shop),
                   "/pay/q/queue/other"),
        0);
-    end_with_one_call_and_entries(3);
+    create("/pay/go", "");
+    OK(node_find(trial_view(&t), BYTES_LIT("/pay/q/queue/other"), &(struct node){ 0 }));
+    IS(children_at("/pay/q/queue"), 2); /* the failed call's own entry is gone */
+    end();
     begin_with_recipe(
         "f = function(tx) if tx:exists('/pay/go') then tx:fail('no') end tx:enter('/pay/q')"
         "tx:set('/pay/q/calls/' .. tx.id, tx:create('/pay/runs/lock', '', { ephemeral = "

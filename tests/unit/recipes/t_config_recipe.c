@@ -11,7 +11,7 @@
 /* Writes past the recipe: {path, data}. */
 static const char PLAIN[] =
     "return {"
-    " set = function(tx, args) tx:set(args[1], args[2]) end,"
+    " set = function(tx, args) tx:set(args[1], args[2] or null) end,"
     " create = function(tx, args) tx:create(args[1], args[2], { parents = true }) end }";
 
 static void begin(void)
