@@ -4,6 +4,8 @@ Each machine has its own network, its own processes and a copy-on-write view of 
 root file system, whose changes stay in memory. /backup and /archive are shared, like network
 mounts. `systemctl` is fake_systemctl.py, and `scp` copies between the machines' roots. Call
 machines.enter() first, so that nothing is visible outside the test.
+
+With TIDELOCK_TEST_SYSTEMD=1, each machine boots the real systemd instead, in a cgroup of its own.
 """
 import os
 import shutil
@@ -12,10 +14,22 @@ import tempfile
 
 import machines
 from machines import tell, write
-from tidelock import adopt
+from tidelock import adopt, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PATH = "/usr/sbin:/usr/bin:/usr/local/bin"
+REAL_SYSTEMD = bool(os.environ.get("TIDELOCK_TEST_SYSTEMD"))
+IDLE = """mount --rbind /dev dev; pivot_root . mnt; umount --lazy /mnt; cd /; echo ready
+while :; do sleep 1000 & wait; done"""
+# It starts none of this machine's units, and cannot reach its devices or kernel settings.
+BOOT = """mount --bind -o ro proc/sys proc/sys; mount -t sysfs -o ro sysfs sys
+mount -t cgroup2 cgroup sys/fs/cgroup; mount -t tmpfs -o mode=755 dev dev
+cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty dev
+mkdir dev/pts; mount -t devpts -o newinstance,ptmxmode=666 pts dev/pts; ln -s pts/ptmx dev/ptmx
+pivot_root . mnt; umount --lazy /mnt; cd /
+rm -rf /etc/systemd/system/* /lib/systemd/system/*.wants /lib/systemd/system-generators /etc/fstab
+mount --make-rshared /; echo ready
+container=other exec /lib/systemd/systemd --unit=multi-user.target >/dev/null 2>&1"""
 SCP = r"""#!/bin/sh
 for word; do
     shift
@@ -37,6 +51,7 @@ class Site:
         machines.make(0)
         # Not make_folder(), whose cleanup would descend into the mounts.
         self.folder, self.count = tempfile.mkdtemp(prefix="tidelock-test-"), 0
+        self.cgroups = []
         tell("mount", "-t", "tmpfs", "-o", "mode=755", "site", self.folder)
         for name in ("backup", "archive", "hosts"):
             os.mkdir(os.path.join(self.folder, name))
@@ -46,6 +61,20 @@ class Site:
     def close(self):
         tell("umount", "--lazy", self.folder)
         os.rmdir(self.folder)
+        for group in self.cgroups:
+            write(group + "/cgroup.kill", "1")
+            wait_for(lambda: subprocess.call(["find", group, "-type", "d", "-delete"],
+                                             stderr=subprocess.DEVNULL) == 0, "the machine ends")
+
+    def add_cgroup(self):
+        """Returns the words that run a command in a new cgroup, below that of this process."""
+        with open("/proc/self/cgroup", encoding="ascii") as file:
+            own = next(line[3:].strip() for line in file if line.startswith("0::"))
+        top = subprocess.check_output(["findmnt", "-nfo", "TARGET", "-t", "cgroup2"], text=True)
+        self.cgroups.append(tempfile.mkdtemp(prefix="tidelock-test-", dir=top.strip() + own))
+        os.chmod(self.cgroups[-1], 0o755)
+        return ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', self.cgroups[-1],
+                "unshare", "--cgroup", "--uts", "--ipc"]
 
 
 class Machine:
@@ -56,11 +85,10 @@ class Machine:
         self.visible = "%s/hosts/%s" % (site.folder, self.address)
         self.make_root(site)
         self.holder = subprocess.Popen(
-            ["unshare", "--net", "--mount", "--propagation", "slave", "--pid", "--fork",
-             "--kill-child", "sh", "-ec", """cd "$0"
-             mount -t proc proc proc; mount --rbind /dev dev
-             pivot_root . mnt; umount --lazy /mnt; cd /; echo ready
-             while :; do sleep 1000 & wait; done""",
+            [*(site.add_cgroup() if REAL_SYSTEMD else []),
+             "unshare", "--net", "--mount", "--propagation", "slave", "--pid", "--fork",
+             "--kill-child", "sh", "-ec",
+             'cd "$0"; mount -t proc proc proc\n' + (BOOT if REAL_SYSTEMD else IDLE),
              self.root], stdout=subprocess.PIPE, preexec_fn=machines.end_with_parent)
         adopt(self.holder.pid)
         assert self.holder.stdout.readline() == b"ready\n", "the machine did not start"
@@ -70,6 +98,8 @@ class Machine:
              "02:00:00:00:00:%02x" % number, "netns", self.pid)
         tell("ip", "link", "set", self.link, "master", "between", "up")
         self.do("ip link set lo up; ip addr add %s/24 dev eth0; ip link set eth0 up" % self.address)
+        if REAL_SYSTEMD:
+            wait_for(lambda: self.run("systemctl start systemd-journald")[0] == 0, "systemd", 60)
 
     def make_root(self, site):
         tell("sh", "-ec", """
@@ -80,9 +110,11 @@ class Machine:
             for shared in backup archive hosts; do mount --rbind "$1/$shared" $shared; done
             mount -t tmpfs lists var/lib/apt/lists; mount -t tmpfs cache var/cache/apt
             rm -f usr/sbin/policy-rc.d var/lib/man-db/auto-update usr/bin/scp usr/bin/sudo
-            rm -f usr/bin/systemctl""", self.root, site.folder, self.visible)
-        shutil.copyfile(HERE + "/fake_systemctl.py", self.root + "/usr/bin/systemctl")
-        os.chmod(self.root + "/usr/bin/systemctl", 0o755)
+            """, self.root, site.folder, self.visible)
+        if not REAL_SYSTEMD:
+            os.unlink(self.root + "/usr/bin/systemctl")
+            shutil.copyfile(HERE + "/fake_systemctl.py", self.root + "/usr/bin/systemctl")
+            os.chmod(self.root + "/usr/bin/systemctl", 0o755)
         write(self.root + "/usr/bin/scp", SCP, 0o755)
         write(self.root + "/usr/bin/sudo", machines.SUDO, 0o755)
 
