@@ -44,7 +44,7 @@ static bool fits(const struct backup_choice *c, const struct catalog_entry *e)
 
 /* --- the other site --- */
 
-static int download_newest(const struct backup_choice *c, const struct transfer *t)
+static int download_newest(const struct backup_choice *c, const struct offsite_run *t)
 {
     const struct offsite *s = &c->offsite;
     int status = 0;
@@ -68,7 +68,7 @@ static int tolerate(const struct backup_choice *c, int status)
     return 0;
 }
 
-static int download_archive(const struct backup_choice *c, const struct transfer *t)
+static int download_archive(const struct backup_choice *c, const struct offsite_run *t)
 {
     if (c->entry.state != CATALOG_BACKUP || !offsite_is_set(&c->offsite)) return 0;
     return tolerate(c, offsite_download_archive(&c->offsite, t, &c->entry));
@@ -99,7 +99,7 @@ static int choose_local(struct backup_choice *c, const char *folder)
     return 0;
 }
 
-static int choose_in_directory(struct backup_choice *c, const struct transfer *t,
+static int choose_in_directory(struct backup_choice *c, const struct offsite_run *t,
                                const char *folder)
 {
     int status = 0;
@@ -113,7 +113,8 @@ static int choose_in_directory(struct backup_choice *c, const struct transfer *t
 
 /* --- a file --- */
 
-static int choose_file(struct backup_choice *c, const struct transfer *t, const char *given)
+static int choose_file(struct backup_choice *c, const struct offsite_run *t,
+                       const char *given)
 {
     const char *slash = strrchr(given, '/'), *name = slash == NULL ? given : slash + 1;
     char folder[PATH_MAX];
@@ -131,7 +132,7 @@ static int choose_file(struct backup_choice *c, const struct transfer *t, const 
 
 int backup_choose(struct backup_choice *c, const char *given)
 {
-    const struct transfer t = transfer_begin(c->o, NULL);
+    const struct offsite_run t = offsite_run_begin(c->o, NULL);
     struct stat s;
 
     c->entry.state = CATALOG_OTHER;

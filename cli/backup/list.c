@@ -233,7 +233,7 @@ static void put_ranges(struct backup_list *l)
 /* Lists the uploaded backups that the directory lacks, oldest first. */
 static void put_offsite(struct backup_list *l)
 {
-    const struct transfer t = transfer_begin(l->o, NULL);
+    const struct offsite_run t = offsite_run_begin(l->o, NULL);
     struct offsite s;
     size_t rows = 0;
 

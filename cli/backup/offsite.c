@@ -27,19 +27,20 @@ enum {
     ARCHIVE_LEAD_S = 120,
 };
 
-struct path {
+struct offsite_path {
     char text[PATH_MAX];
 };
 
-static struct path path_of(const char *folder, const char *name)
+static struct offsite_path path_of(const char *folder, const char *name)
 {
-    struct path p;
+    struct offsite_path p;
 
     snprintf(p.text, sizeof p.text, "%.3000s/%.1000s", folder, name);
     return p;
 }
 
-static struct path archived_path(const struct offsite *s, const struct archived_file *f)
+static struct offsite_path archived_path(const struct offsite *s,
+                                         const struct archived_file *f)
 {
     char name[ARCHIVED_NAME_MAX];
 
@@ -148,13 +149,13 @@ static void sort(struct buf *items, size_t size, int (*compare)(const void *, co
     if (items->len > 0) qsort(items->ptr, items->len / size, size, compare);
 }
 
-int offsite_list(struct offsite *s, const struct transfer *t)
+int offsite_list(struct offsite *s, const struct offsite_run *t)
 {
     const int fd = memfd_create("listing", MFD_CLOEXEC);
     struct buf text = { 0 };
 
     if (fd < 0) return backup_report_error(t->o, "the listing", "store it");
-    int status = transfer_to_file(t, "list", s->list, path_of(s->backups, "").text, fd);
+    int status = offsite_run_to_file(t, "list", s->list, path_of(s->backups, "").text, fd);
 
     if (status == 0 &&
         (lseek(fd, 0, SEEK_SET) != 0 || !os_read_all(fd, &text, SIZE_MAX / 2)))
@@ -210,18 +211,18 @@ static int list_local(const struct offsite *s, const struct options *o, struct b
 
 /* --- uploads --- */
 
-static int upload_file(const struct offsite *s, const struct transfer *t,
+static int upload_file(const struct offsite *s, const struct offsite_run *t,
                        const char *command, const char *path)
 {
     errno = archived_write(s->backups, UPLOADING, bytes_str(path));
     if (errno != 0) return backup_report_error(t->o, s->backups, "write to it");
-    const int status = transfer_upload(t, command, path);
+    const int status = offsite_run_upload(t, command, path);
 
     if (status == 0) (void) unlink(path_of(s->backups, UPLOADING).text);
     return status;
 }
 
-static int repeat_upload(const struct offsite *s, const struct transfer *t,
+static int repeat_upload(const struct offsite *s, const struct offsite_run *t,
                          const char *command)
 {
     struct buf path = { 0 };
@@ -248,7 +249,7 @@ static int expect_listed(const struct offsite *s, const struct options *o, const
 }
 
 /* A file that precedes every uploaded backup is useless there, or has expired there. */
-static int upload_archive(const struct offsite *s, const struct transfer *t,
+static int upload_archive(const struct offsite *s, const struct offsite_run *t,
                           const char *command)
 {
     const int64_t oldest_s = offsite_at(s, offsite_count(s) - 1)->time_s - ARCHIVE_LEAD_S;
@@ -259,7 +260,7 @@ static int upload_archive(const struct offsite *s, const struct transfer *t,
     EACH_FILE(f, &local)
     {
         if (status != 0 || is_covered(&there, f)) continue;
-        const struct path path = archived_path(s, f);
+        const struct offsite_path path = archived_path(s, f);
 
         if (stat(path.text, &file) == 0 && file.st_mtime >= oldest_s)
             status = upload_file(s, t, command, path.text);
@@ -269,7 +270,7 @@ static int upload_archive(const struct offsite *s, const struct transfer *t,
     return status;
 }
 
-int offsite_upload(struct offsite *s, const struct transfer *t, const char *command,
+int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *command,
                    const char *name)
 {
     int status = repeat_upload(s, t, command);
@@ -283,15 +284,15 @@ int offsite_upload(struct offsite *s, const struct transfer *t, const char *comm
 /* --- downloads --- */
 
 /* The file gets the owner of its directory, because the server and the backup job must read it. */
-static int download(const struct offsite *s, const struct transfer *t, const char *folder,
-                    const char *path)
+static int download(const struct offsite *s, const struct offsite_run *t,
+                    const char *folder, const char *path)
 {
-    struct path part = path_of(folder, "download-XXXXXX.part");
+    struct offsite_path part = path_of(folder, "download-XXXXXX.part");
     struct stat owner;
 
     const int fd = mkostemps(part.text, (int) strlen(".part"), O_CLOEXEC);
     if (fd < 0) return backup_report_error(t->o, folder, "write to it");
-    int status = transfer_to_file(t, "download", s->download, path, fd);
+    int status = offsite_run_to_file(t, "download", s->download, path, fd);
 
     if (status == 0 &&
         (stat(folder, &owner) != 0 || fchown(fd, owner.st_uid, owner.st_gid) != 0 ||
@@ -302,10 +303,10 @@ static int download(const struct offsite *s, const struct transfer *t, const cha
     return status;
 }
 
-int offsite_download_backup(const struct offsite *s, const struct transfer *t,
+int offsite_download_backup(const struct offsite *s, const struct offsite_run *t,
                             const char *name)
 {
-    const struct path path = path_of(s->backups, name);
+    const struct offsite_path path = path_of(s->backups, name);
 
     if (catalog_examine(s->backups, name).state == CATALOG_BACKUP) return 0;
     report_note(t->o->command, "downloading %s", name);
@@ -322,7 +323,7 @@ int offsite_download_backup(const struct offsite *s, const struct transfer *t,
 }
 
 /* Later slots count whichever cluster ID they have, because a successor's revocations do. */
-int offsite_download_archive(const struct offsite *s, const struct transfer *t,
+int offsite_download_archive(const struct offsite *s, const struct offsite_run *t,
                              const struct catalog_entry *backup)
 {
     if (s->archive[0] == '\0') return 0;

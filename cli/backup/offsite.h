@@ -49,18 +49,18 @@ static inline const struct offsite_backup *offsite_at(const struct offsite *s, s
     return (const struct offsite_backup *) (const void *) s->found.ptr + i;
 }
 
-int offsite_list(struct offsite *s, const struct transfer *t);
+int offsite_list(struct offsite *s, const struct offsite_run *t);
 
 /* Uploads the new backup `name`, checks that it arrived, and uploads the archive files whose slots
  * the other site lacks. An upload that failed earlier is repeated first. */
-int offsite_upload(struct offsite *s, const struct transfer *t, const char *command,
+int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *command,
                    const char *name);
 
 /* After offsite_list(). They skip what this host already has. */
-int offsite_download_backup(const struct offsite *s, const struct transfer *t,
+int offsite_download_backup(const struct offsite *s, const struct offsite_run *t,
                             const char *name);
 /* Downloads what a restore of this backup reads: the archive from its slot on. */
-int offsite_download_archive(const struct offsite *s, const struct transfer *t,
+int offsite_download_archive(const struct offsite *s, const struct offsite_run *t,
                              const struct catalog_entry *backup);
 
 #endif

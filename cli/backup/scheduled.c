@@ -94,13 +94,14 @@ static int save_named(struct scheduled *s)
 
 static int upload(struct scheduled *s, const char *command)
 {
-    const struct transfer t = transfer_begin(s->o, s->lock.held ? &s->lock.remote : NULL);
+    const struct offsite_run t =
+        offsite_run_begin(s->o, s->lock.held ? &s->lock.remote : NULL);
     struct offsite offsite;
 
     offsite_init(&offsite, s->o->text[FLAG_BACKUP_DIR]);
     const int status = offsite_is_set(&offsite)
                            ? offsite_upload(&offsite, &t, command, s->name)
-                           : transfer_upload(&t, command, s->path);
+                           : offsite_run_upload(&t, command, s->path);
 
     offsite_fini(&offsite);
     return status;

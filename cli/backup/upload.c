@@ -73,7 +73,7 @@ static int report_failure(const struct options *o, const char *kind, const char 
     return CLI_FAILED;
 }
 
-static int run(const struct transfer *t, const char *kind, const char *command,
+static int run(const struct offsite_run *t, const char *kind, const char *command,
                const char *path, const char *input_path, int output)
 {
     const int input = open(input_path, O_RDONLY | O_CLOEXEC);
@@ -95,20 +95,20 @@ static int run(const struct transfer *t, const char *kind, const char *command,
     return finished && result == 0 ? 0 : report_failure(t->o, kind, path, finished, result);
 }
 
-struct transfer transfer_begin(const struct options *o, struct remote *lock)
+struct offsite_run offsite_run_begin(const struct options *o, struct remote *lock)
 {
-    return (struct transfer){
+    return (struct offsite_run){
         o, lock, clock_now_ms() + options_number(o, FLAG_BACKUP_EVERY, INT64_MAX)
     };
 }
 
-int transfer_upload(const struct transfer *t, const char *command, const char *path)
+int offsite_run_upload(const struct offsite_run *t, const char *command, const char *path)
 {
     return run(t, "upload", command, path, path, STDERR_FILENO);
 }
 
-int transfer_to_file(const struct transfer *t, const char *kind, const char *command,
-                     const char *path, int output)
+int offsite_run_to_file(const struct offsite_run *t, const char *kind, const char *command,
+                        const char *path, int output)
 {
     return run(t, kind, command, path, "/dev/null", output);
 }

@@ -4,19 +4,19 @@
 
 #include "cli/common/remote.h"
 
-struct transfer {
+struct offsite_run {
     const struct options *o;
     struct remote *lock; /* its session is renewed meanwhile; may be NULL */
     uint64_t until_ms;   /* a command is killed then, or when this process is interrupted */
 };
 
 /* All its commands together may last as long as --every. */
-struct transfer transfer_begin(const struct options *o, struct remote *lock);
+struct offsite_run offsite_run_begin(const struct options *o, struct remote *lock);
 
 /* These print any error, and return the exit status. The command gets `path` in $TIDELOCK_BACKUP,
  * and its last component in $TIDELOCK_BACKUP_NAME. `kind` names the command in messages. */
-int transfer_upload(const struct transfer *t, const char *command, const char *path);
-int transfer_to_file(const struct transfer *t, const char *kind, const char *command,
-                     const char *path, int output);
+int offsite_run_upload(const struct offsite_run *t, const char *command, const char *path);
+int offsite_run_to_file(const struct offsite_run *t, const char *kind, const char *command,
+                        const char *path, int output);
 
 #endif

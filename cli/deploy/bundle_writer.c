@@ -20,7 +20,7 @@ enum { JOIN_BYTES_MAX = 500 }; /* what the server accepts */
 
 /* --- settings --- */
 
-static int read_settings(const struct directory *d, const char *name, const char *suffix,
+static int read_settings(const struct deploy_dir *d, const char *name, const char *suffix,
                          struct buf *text)
 {
     const struct file_path path = path_of(d->path, name, suffix);
@@ -34,7 +34,7 @@ static int read_settings(const struct directory *d, const char *name, const char
 }
 
 /* A server that is alone names itself, which is never a way to create a cluster. */
-static void put_join(struct buf *text, const struct directory *d, const char *host)
+static void put_join(struct buf *text, const struct deploy_dir *d, const char *host)
 {
     char address[SERVER_TEXT_MAX];
     size_t len = 0;
@@ -65,7 +65,7 @@ static void put_layers(struct buf *text, const struct buf *layers, size_t count)
     }
 }
 
-static int put_settings(struct buf *text, const struct directory *d, const char *host,
+static int put_settings(struct buf *text, const struct deploy_dir *d, const char *host,
                         bool joins)
 {
     enum { DEFAULTS, COMMON, OWN, LAYERS };
@@ -83,7 +83,7 @@ static int put_settings(struct buf *text, const struct directory *d, const char 
 
 /* --- files --- */
 
-static int put_file(struct buf *text, const struct directory *d, const char *folder,
+static int put_file(struct buf *text, const struct deploy_dir *d, const char *folder,
                     const char *name)
 {
     struct buf content = { 0 };
@@ -102,7 +102,7 @@ static int put_file(struct buf *text, const struct directory *d, const char *fol
     return status;
 }
 
-static int put_files(struct buf *text, const struct directory *d)
+static int put_files(struct buf *text, const struct deploy_dir *d)
 {
     const struct file_path folder = path_of(d->path, "files", "");
     struct dirent **files;
@@ -122,7 +122,7 @@ static int put_files(struct buf *text, const struct directory *d)
 
 /* --- the certificate --- */
 
-static int summarize(const struct directory *d, const char *name, struct pem_summary *s)
+static int summarize(const struct deploy_dir *d, const char *name, struct pem_summary *s)
 {
     struct buf text = { 0 };
     const int status = file_read_if_exists(d->o, path_of(d->path, name, "").text, &text);
@@ -133,7 +133,7 @@ static int summarize(const struct directory *d, const char *name, struct pem_sum
 }
 
 /* If the CA was replaced by hand, the directory may still have the old key. */
-static int read_ca(const struct directory *d, struct pem_summary *ca)
+static int read_ca(const struct deploy_dir *d, struct pem_summary *ca)
 {
     struct pem_summary trusted;
     int status = summarize(d, CERT_CA_KEY, ca);
@@ -151,7 +151,7 @@ static int read_ca(const struct directory *d, struct pem_summary *ca)
     return CLI_CONFLICT;
 }
 
-static int issue(struct buf *text, const struct directory *d, const char *host,
+static int issue(struct buf *text, const struct deploy_dir *d, const char *host,
                  struct bytes names)
 {
     char why[TLS_WHY_MAX];
@@ -177,7 +177,7 @@ static int issue(struct buf *text, const struct directory *d, const char *host,
     return status;
 }
 
-static int put_certificate(struct buf *text, const struct directory *d, const char *host,
+static int put_certificate(struct buf *text, const struct deploy_dir *d, const char *host,
                            const struct pem_summary *ca)
 {
     struct buf old = { 0 }, pem = { 0 };
@@ -204,7 +204,7 @@ static int put_certificate(struct buf *text, const struct directory *d, const ch
 
 /* --- bundles --- */
 
-static int check_bundle(const struct directory *d, const char *host, struct bytes text)
+static int check_bundle(const struct deploy_dir *d, const char *host, struct bytes text)
 {
     struct host_bundle *b = mem_zalloc(sizeof *b);
     const int status =
@@ -215,7 +215,7 @@ static int check_bundle(const struct directory *d, const char *host, struct byte
     return status;
 }
 
-static int put_bundle(struct buf *text, const struct directory *d, const char *host,
+static int put_bundle(struct buf *text, const struct deploy_dir *d, const char *host,
                       const struct bundle_extras *extras)
 {
     struct pem_summary ca, retired;
@@ -238,7 +238,7 @@ static int put_bundle(struct buf *text, const struct directory *d, const char *h
     return status == CLI_OK ? check_bundle(d, host, buf_bytes(text)) : status;
 }
 
-int bundle_write_all(const struct directory *d, const struct bundle_extras *extras)
+int bundle_write_all(const struct deploy_dir *d, const struct bundle_extras *extras)
 {
     struct buf texts[DIRECTORY_HOSTS_MAX] = { 0 };
     int status = CLI_OK;
@@ -255,7 +255,7 @@ int bundle_write_all(const struct directory *d, const struct bundle_extras *extr
 }
 
 /* It has no secret, because the host may no longer be trusted. */
-int bundle_write_eraser(const struct directory *d, const char *host)
+int bundle_write_eraser(const struct deploy_dir *d, const char *host)
 {
     struct buf all = { 0 }, text = { 0 };
     int status = put_settings(&all, d, host, true);

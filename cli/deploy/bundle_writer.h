@@ -13,7 +13,7 @@ struct bundle_extras {
 };
 
 /* Writes all bundles, or none if a setting is invalid. `extras` may be NULL. */
-int bundle_write_all(const struct directory *d, const struct bundle_extras *extras);
-int bundle_write_eraser(const struct directory *d, const char *host);
+int bundle_write_all(const struct deploy_dir *d, const struct bundle_extras *extras);
+int bundle_write_eraser(const struct deploy_dir *d, const char *host);
 
 #endif

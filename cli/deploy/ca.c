@@ -13,7 +13,7 @@
 
 #define NEXT_KEY "ca.key.next" /* exists until the other files are ready for the new CA */
 
-static int read_file(const struct directory *d, const char *name, struct buf *text)
+static int read_file(const struct deploy_dir *d, const char *name, struct buf *text)
 {
     return file_read_if_exists(d->o, path_of(d->path, name, "").text, text);
 }
@@ -28,7 +28,7 @@ static void put_certificates(struct buf *out, struct bytes file)
 }
 
 /* Adds the CAs of the file `from` to the file `to`. */
-static int trust(const struct directory *d, const char *from, const char *to)
+static int trust(const struct deploy_dir *d, const char *from, const char *to)
 {
     struct tls_trust_change change = { 0 };
     struct buf cas = { 0 }, old = { 0 };
@@ -54,7 +54,7 @@ static int trust(const struct directory *d, const char *from, const char *to)
     return status;
 }
 
-static int find_replacement(const struct directory *d, bool *is_under_way)
+static int find_replacement(const struct deploy_dir *d, bool *is_under_way)
 {
     struct buf access = { 0 }, retired = { 0 };
     int status =
@@ -76,7 +76,7 @@ static int find_replacement(const struct directory *d, bool *is_under_way)
     return status;
 }
 
-static int create_next(const struct directory *d)
+static int create_next(const struct deploy_dir *d)
 {
     char cluster[TLS_CLUSTER_MAX + 1];
     struct buf common = { 0 }, key = { 0 }, certificate = { 0 };
@@ -98,7 +98,7 @@ static int create_next(const struct directory *d)
     return status;
 }
 
-static int switch_to_next(const struct directory *d)
+static int switch_to_next(const struct deploy_dir *d)
 {
     const struct file_path next = path_of(d->path, NEXT_KEY, "");
     int status = trust(d, NEXT_KEY, DEPLOY_ACCESS_FILE);
@@ -110,7 +110,7 @@ static int switch_to_next(const struct directory *d)
     return status;
 }
 
-static int publish_certificate(const struct directory *d)
+static int publish_certificate(const struct deploy_dir *d)
 {
     struct buf key = { 0 }, certificate = { 0 };
     int status = text_file_read(d->o, path_of(d->path, CERT_CA_KEY, "").text, &key);
@@ -124,7 +124,7 @@ static int publish_certificate(const struct directory *d)
     return status;
 }
 
-int ca_replace(const struct directory *d)
+int ca_replace(const struct deploy_dir *d)
 {
     const bool has_next = file_exists(path_of(d->path, NEXT_KEY, "").text);
     bool is_under_way = false;

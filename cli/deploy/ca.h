@@ -6,6 +6,6 @@
 
 /* A replacement lasts until admin.access no longer trusts a retired CA. Meanwhile, this function
  * only completes an interrupted call. Prints any error, and returns the exit status. */
-int ca_replace(const struct directory *d);
+int ca_replace(const struct deploy_dir *d);
 
 #endif

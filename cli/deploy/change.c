@@ -21,7 +21,7 @@
 /* After the initial hosts have changed, a host without data must never create a cluster. */
 #define FOUNDING_KEYS MEMBERSHIP_KEYS " administrator"
 
-static struct directory dir;
+static struct deploy_dir dir;
 
 static int open_directory(const struct options *o)
 {

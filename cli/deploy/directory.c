@@ -93,7 +93,7 @@ void host_put_defaults(struct buf *text, const char *host)
     put_address_line(text, "advertise-peer", host, PEER_PORT);
 }
 
-static void address_of(const struct directory *d, const char *host, const char *key,
+static void address_of(const struct deploy_dir *d, const char *host, const char *key,
                        int port, char out[SERVER_TEXT_MAX])
 {
     struct buf own = { 0 }, usual = { 0 };
@@ -108,13 +108,13 @@ static void address_of(const struct directory *d, const char *host, const char *
     buf_fini(&usual);
 }
 
-void directory_client_of(const struct directory *d, const char *host,
+void directory_client_of(const struct deploy_dir *d, const char *host,
                          char out[SERVER_TEXT_MAX])
 {
     address_of(d, host, "advertise", CLIENT_PORT, out);
 }
 
-void directory_peer_of(const struct directory *d, const char *host,
+void directory_peer_of(const struct deploy_dir *d, const char *host,
                        char out[SERVER_TEXT_MAX])
 {
     address_of(d, host, "advertise-peer", PEER_PORT, out);
@@ -122,10 +122,10 @@ void directory_peer_of(const struct directory *d, const char *host,
 
 /* --- the list of hosts --- */
 
-typedef int (*host_fn)(struct directory *d, const char *host);
+typedef int (*host_fn)(struct deploy_dir *d, const char *host);
 
 /* Calls `fn` for each file HOST`suffix`, in alphabetical order. */
-static int each_file(struct directory *d, const char *suffix, host_fn fn)
+static int each_file(struct deploy_dir *d, const char *suffix, host_fn fn)
 {
     struct dirent **files;
     const int count = scandir(d->path, &files, NULL, alphasort);
@@ -144,7 +144,7 @@ static int each_file(struct directory *d, const char *suffix, host_fn fn)
     return status;
 }
 
-static int take_host(struct directory *d, const char *host)
+static int take_host(struct deploy_dir *d, const char *host)
 {
     struct buf text = { 0 };
     const int status =
@@ -160,13 +160,13 @@ static int take_host(struct directory *d, const char *host)
     return CLI_OK;
 }
 
-static int read_hosts(struct directory *d)
+static int read_hosts(struct deploy_dir *d)
 {
     d->count = 0;
     return each_file(d, ".conf", take_host);
 }
 
-const char *directory_find(const struct directory *d, const char *host)
+const char *directory_find(const struct deploy_dir *d, const char *host)
 {
     for (size_t i = 0; i < d->count; i++) {
         if (strcasecmp(d->hosts[i], host) == 0) return d->hosts[i];
@@ -175,7 +175,7 @@ const char *directory_find(const struct directory *d, const char *host)
 }
 
 /* Appends the lines that the host's file lacks. */
-static int store_host(const struct directory *d, const char *host, struct bytes settings)
+static int store_host(const struct deploy_dir *d, const char *host, struct bytes settings)
 {
     const struct file_path path = path_of(d->path, host, ".conf");
     struct buf text = { 0 };
@@ -214,7 +214,7 @@ static void put_edits(struct buf *own, const char *host, struct bytes bundle,
     buf_fini(&usual);
 }
 
-static int adopt_bundle(struct directory *d, const char *host)
+static int adopt_bundle(struct deploy_dir *d, const char *host)
 {
     struct buf bundle = { 0 }, common = { 0 }, own = { 0 };
 
@@ -234,7 +234,7 @@ static int adopt_bundle(struct directory *d, const char *host)
 }
 
 /* Its procedure for replacing the CA deleted the bundles. */
-static int adopt_access_file(const struct directory *d)
+static int adopt_access_file(const struct deploy_dir *d)
 {
     char why[ACCESS_FILE_WHY_MAX];
     struct access_file file;
@@ -251,7 +251,7 @@ static int adopt_access_file(const struct directory *d)
     return status;
 }
 
-int directory_open(struct directory *d, const struct options *o, const char *path)
+int directory_open(struct deploy_dir *d, const struct options *o, const char *path)
 {
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -291,7 +291,7 @@ static void put_servers_line(struct buf *text, struct bytes old, const char *add
     user_access_put_servers(text, &servers);
 }
 
-static int change_access_file(const struct directory *d, const char *host, bool adds)
+static int change_access_file(const struct deploy_dir *d, const char *host, bool adds)
 {
     const struct file_path path = path_of(d->path, DEPLOY_ACCESS_FILE, "");
     char address[SERVER_TEXT_MAX];
@@ -315,7 +315,7 @@ static int change_access_file(const struct directory *d, const char *host, bool 
     return status;
 }
 
-int directory_add(struct directory *d, const char *host, struct bytes settings)
+int directory_add(struct deploy_dir *d, const char *host, struct bytes settings)
 {
     const char *known = directory_find(d, host);
     int status = store_host(d, known != NULL ? known : host, settings);
@@ -325,7 +325,7 @@ int directory_add(struct directory *d, const char *host, struct bytes settings)
     return status == CLI_OK ? read_hosts(d) : status;
 }
 
-int directory_remove(struct directory *d, const char *host)
+int directory_remove(struct deploy_dir *d, const char *host)
 {
     const struct file_path path = path_of(d->path, host, ".conf");
     int status = bundle_write_eraser(d, host);
@@ -356,7 +356,7 @@ static int drop_settings(const struct options *o, const char *path, const char *
     return status;
 }
 
-int directory_drop_settings(const struct directory *d, const char *keys, const char *value)
+int directory_drop_settings(const struct deploy_dir *d, const char *keys, const char *value)
 {
     int status = CLI_OK;
 

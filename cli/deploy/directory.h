@@ -23,7 +23,7 @@
 enum { HOST_BYTES_MAX = 200, DIRECTORY_HOSTS_MAX = 64 };
 enum { CLIENT_PORT = 7400, PEER_PORT = 7401, ADMIN_PORT = 7402 };
 
-struct directory {
+struct deploy_dir {
     const struct options *o;
     const char *path;
     char hosts[DIRECTORY_HOSTS_MAX][HOST_BYTES_MAX + 1]; /* sorted */
@@ -31,24 +31,25 @@ struct directory {
 };
 
 /* Locks the directory until the process exits. */
-int directory_open(struct directory *d, const struct options *o, const char *path);
+int directory_open(struct deploy_dir *d, const struct options *o, const char *path);
 /* Returns the directory's spelling of the host, or NULL. */
-const char *directory_find(const struct directory *d, const char *host);
+const char *directory_find(const struct deploy_dir *d, const char *host);
 
 /* Adds the host, unless it is there, and appends the lines `settings` to its file. */
-int directory_add(struct directory *d, const char *host, struct bytes settings);
+int directory_add(struct deploy_dir *d, const char *host, struct bytes settings);
 /* Removes the host, and replaces its bundle with one that erases it. */
-int directory_remove(struct directory *d, const char *host);
+int directory_remove(struct deploy_dir *d, const char *host);
 /* Deletes settings from the files of all hosts: those with one of `keys`, and, unless it is NULL,
  * with the value `value`. */
-int directory_drop_settings(const struct directory *d, const char *keys, const char *value);
+int directory_drop_settings(const struct deploy_dir *d, const char *keys,
+                            const char *value);
 
 int host_name_check(const struct options *o, const char *host);
 void host_put_address(struct buf *text, const char *host, int port);
 /* The addresses that a host's server advertises. */
-void directory_client_of(const struct directory *d, const char *host,
+void directory_client_of(const struct deploy_dir *d, const char *host,
                          char out[SERVER_TEXT_MAX]);
-void directory_peer_of(const struct directory *d, const char *host,
+void directory_peer_of(const struct deploy_dir *d, const char *host,
                        char out[SERVER_TEXT_MAX]);
 /* The settings that follow from a host's name. */
 void host_put_defaults(struct buf *text, const char *host);

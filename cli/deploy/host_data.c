@@ -65,7 +65,7 @@ static int expect_cluster(const struct host *h, const char *addresses, bool wait
 
 static int find_backups(const struct host *h, bool *found)
 {
-    const struct transfer t = transfer_begin(&h->o, NULL);
+    const struct offsite_run t = offsite_run_begin(&h->o, NULL);
     struct offsite offsite;
     struct catalog local;
 

@@ -120,7 +120,7 @@ static int write_initial_host(const struct options *o, const char *folder, size_
 
 static int fill(const struct options *o, const char *folder, struct bytes common)
 {
-    static struct directory d;
+    static struct deploy_dir d;
     char hash[FIRST_ADMIN_HASH_SIZE];
     struct buf key = { 0 };
     int status = cert_make(o, folder, o->words[0], NULL);
