@@ -21,7 +21,7 @@ struct backlog_group {
     struct list link;      /* of the backlog's `blocked`, while `held_back` is not empty */
 };
 
-static struct backlog_group *group_of(struct backlog *b, struct bytes params)
+static struct backlog_group *group_of(struct acquire_backlog *b, struct bytes params)
 {
     const uint64_t hash = hash_bytes(params, 0);
     struct table_link *at = b->groups.count == 0 ? NULL : table_chain(&b->groups, hash);
@@ -39,12 +39,12 @@ static struct backlog_group *group_of(struct backlog *b, struct bytes params)
     return g;
 }
 
-static bool has_room(const struct backlog *b, const struct backlog_group *g)
+static bool has_room(const struct acquire_backlog *b, const struct backlog_group *g)
 {
     return b->admitted < (g->admitted > 0 ? IDENTICAL_MAX : OUTERMOST_MAX);
 }
 
-static void admit(struct backlog *b, struct backlog_group *g)
+static void admit(struct acquire_backlog *b, struct backlog_group *g)
 {
     g->admitted++;
     b->admitted++;
@@ -52,7 +52,7 @@ static void admit(struct backlog *b, struct backlog_group *g)
 
 bool backlog_admit(struct asking *a)
 {
-    struct backlog *b = &a->client->backlog;
+    struct acquire_backlog *b = &a->client->backlog;
     struct backlog_group *g = a->group = group_of(b, buf_bytes(&a->params));
     const bool is_nested = (a->grant.flags & TL_NESTED) != 0;
 
@@ -72,7 +72,7 @@ static void unblock(struct backlog_group *g, struct asking *a)
 }
 
 /* The time in the client counts toward the call's wait limit. */
-static void send_next(struct backlog *b, struct backlog_group *g)
+static void send_next(struct acquire_backlog *b, struct backlog_group *g)
 {
     struct asking *a = LIST_FIRST(&g->held_back, struct asking, backlog_link);
     const uint64_t waited_ms = client_now_ms() - a->began_ms, wait_ms = a->request.wait_ms;
@@ -87,7 +87,7 @@ static void send_next(struct backlog *b, struct backlog_group *g)
 /* A group whose last call has ended keeps its place, because a nested call may be next in it. */
 void backlog_leave(struct asking *a)
 {
-    struct backlog *b = &a->client->backlog;
+    struct acquire_backlog *b = &a->client->backlog;
     struct backlog_group *g = a->group;
     const bool was_admitted = list_empty(&a->backlog_link);
 
@@ -111,7 +111,7 @@ void backlog_leave(struct asking *a)
 
 void backlog_advance(tl_client *c)
 {
-    struct backlog *b = &c->backlog;
+    struct acquire_backlog *b = &c->backlog;
 
     while (!list_empty(&b->vacated)) {
         struct backlog_group *g = LIST_FIRST(&b->vacated, struct backlog_group, link);
@@ -131,7 +131,7 @@ void backlog_advance(tl_client *c)
 
 void backlog_stop(tl_client *c, int code)
 {
-    struct backlog *b = &c->backlog;
+    struct acquire_backlog *b = &c->backlog;
 
     list_splice(&b->blocked, &b->vacated);
     while (!list_empty(&b->blocked)) {

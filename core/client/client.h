@@ -41,7 +41,7 @@
 
 enum { MESSAGE_BYTES = 2 * PATH_BYTES_MAX + 640 }; /* a server's message, an operation and a path */
 
-struct backlog {
+struct acquire_backlog {
     struct table groups; /* of identical acquisitions */
     struct list blocked; /* the groups that hold some back, */
     struct list vacated; /* unless their last one on the server has just ended */
@@ -109,7 +109,7 @@ struct tl_client {
     atomic_uint references; /* the application's, and one for each call in progress */
     struct list loops;      /* struct client_loop */
     struct list joins;      /* registry joins without a response: struct asking */
-    struct backlog backlog;
+    struct acquire_backlog backlog;
     struct table holds;     /* struct hold, by token */
     atomic_uint multi_locks; /* how many of them have several locks */
     bool end_wanted;        /* a callback closed or abandoned it: at the end of the turn */

@@ -420,7 +420,8 @@ static bool has_field(const struct schema *s, uint32_t record, const char *name)
 }
 
 /* A flag, or the names of the arguments that identify the resource. */
-static void check_exclusive(lua_State *L, const struct about_place *at)
+static void check_exclusive(lua_State *L, const struct schema *s,
+                            const struct about_place *at, const struct schema_function *f)
 {
     const int type = lua_getfield(L, -1, "exclusive");
     bool is_valid = type == LUA_TNIL || type == LUA_TBOOLEAN;
@@ -428,10 +429,12 @@ static void check_exclusive(lua_State *L, const struct about_place *at)
     if (type == LUA_TTABLE) {
         is_valid = lua_rawlen(L, -1) > 0;
         for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1))
-            is_valid = is_valid && lua_isinteger(L, -2) && lua_type(L, -1) == LUA_TSTRING;
+            is_valid = is_valid && lua_isinteger(L, -2) && lua_type(L, -1) == LUA_TSTRING &&
+                       (!f->has_args || has_field(s, f->args, lua_tostring(L, -1)));
     }
     if (!is_valid)
-        reject(L, at, "exclusive must be true, false or a list of argument names", NULL);
+        reject(L, at, "exclusive must be true, false or a list of declared arguments",
+               NULL);
     lua_pop(L, 1);
 }
 
@@ -461,7 +464,7 @@ static void read_grant(lua_State *L, struct schema *s, const struct schema_modul
     if (strlen(at->outer->key) + strlen(GRANT_REMAINING_SUFFIX) > SCHEMA_NAME_BYTES_MAX)
         reject(L, at, "the function's name must not be longer than 53 bytes", NULL);
     allow_keys(L, at, "release, exclusive, own_try", false);
-    check_exclusive(L, at);
+    check_exclusive(L, s, at, f);
     read_release(L, s, m, at, &f->grant);
     f->grant.is_declared = true;
     f->grant.lists_try = f->has_args && has_field(s, f->args, "try");

@@ -133,6 +133,7 @@ struct tx_run {
     const struct script_call *call;
     struct script_result *out; /* says what to wait for */
     bool waits;                /* tx:wait() was called: its value must be returned */
+    bool has_granted;          /* the function has called tx:grant */
     bool tries;                /* the host turns a wait into the result nil */
     bool uses_steps;           /* it read event.at or called tx:fuel() */
     bool far_known;

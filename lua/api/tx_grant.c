@@ -80,6 +80,7 @@ int tx_object_grant(lua_State *L)
 
     if (err == ERR_SESSION_EXPIRED) tx_raise_no_session(L, AT_PATH);
     tx_raise_if(L, err, AT_PATH);
+    run->has_granted = true;
     lua_createtable(L, 0, 4);
     lua_pushvalue(L, AT_PATH);
     lua_setfield(L, -2, "path");
@@ -236,7 +237,7 @@ static int call_supplied(lua_State *L)
     return sandbox_call_host(L, lua_tocfunction(L, lua_upvalueindex(2)));
 }
 
-void grant_push_function(lua_State *L, struct tx_run *run, enum grant_function which)
+void grant_push_function(lua_State *L, struct tx_run *run, enum grant_supplied which)
 {
     tx_object_push(L, run);
     lua_pushcfunction(L, which == GRANT_RELEASE ? supplied_release : supplied_remaining);

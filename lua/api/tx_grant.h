@@ -8,9 +8,9 @@
 #define GRANT_RELEASE_SUFFIX   "._release"
 #define GRANT_REMAINING_SUFFIX "._remaining"
 
-enum grant_function { GRANT_RELEASE, GRANT_REMAINING };
+enum grant_supplied { GRANT_RELEASE, GRANT_REMAINING };
 
 /* Pushes a function that is called like a recipe's, with `tx` and { path, token, paths }. */
-void grant_push_function(lua_State *L, struct tx_run *run, enum grant_function which);
+void grant_push_function(lua_State *L, struct tx_run *run, enum grant_supplied which);
 
 #endif

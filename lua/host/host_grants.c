@@ -22,7 +22,7 @@ static struct host_frame *frame_of(struct tx_run *run)
 /* --- supplied functions --- */
 
 static bool split_supplied(struct bytes name, struct bytes *grant,
-                           enum grant_function *which)
+                           enum grant_supplied *which)
 {
     const uint8_t *dot = name.len > 0 ? memchr(name.ptr, '.', name.len) : NULL;
 
@@ -40,7 +40,7 @@ static bool split_supplied(struct bytes name, struct bytes *grant,
 bool grants_name_is_supplied(struct bytes function)
 {
     struct bytes grant;
-    enum grant_function which;
+    enum grant_supplied which;
 
     return split_supplied(function, &grant, &which);
 }
@@ -50,7 +50,7 @@ bool grants_replace_by_supplied(lua_State *L, struct tx_run *run)
 {
     const struct recipe_state *s = frame_of(run)->state;
     struct bytes grant;
-    enum grant_function which;
+    enum grant_supplied which;
 
     if (run->call->cancel || !split_supplied(run->call->function, &grant, &which))
         return false;
@@ -82,6 +82,16 @@ static bool take_try(lua_State *L, const struct schema_grant *grant, int args)
     return tries;
 }
 
+static bool has_max_hold(lua_State *L, int args)
+{
+    if (!lua_istable(L, args)) return false;
+    const bool has =
+        lua_getfield(L, args, "max_hold") == LUA_TNUMBER && lua_tonumber(L, -1) > 0;
+
+    lua_pop(L, 1);
+    return has;
+}
+
 /* A call with `try` writes to a transaction of its own, which a wait discards. */
 void grants_begin(lua_State *L, struct tx_run *run, const struct schema_function *f,
                   int args)
@@ -91,6 +101,8 @@ void grants_begin(lua_State *L, struct tx_run *run, const struct schema_function
 
     if (run->call->cancel || run->call->event != NULL) return;
     frame->grant = f->grant;
+    frame->wants_time_limit = !run->is_built_in && has_max_hold(L, args);
+    run->has_granted = false;
     if (!tries) return;
     frame->around_try = run->tx;
     tx_begin_inside(&frame->try_tx, run->tx);
@@ -138,8 +150,8 @@ static _Noreturn void reject(lua_State *L, const struct tx_run *run, const char 
     text_push(L, run->call->recipe);
     text_push(L, run->call->function);
     fault_raise(L, ERR_SCRIPT_FAILED,
-                "%s.%s does not match its declaration as a grant: %s. Return nil or the "
-                "result of tx:grant",
+                "%s.%s does not match its declaration as a grant: %s. Return the "
+                "result of tx:grant, or nil without a grant",
                 lua_tostring(L, -2), lua_tostring(L, -1), why);
 }
 
@@ -177,12 +189,13 @@ static lua_Integer read_natural(lua_State *L, const struct tx_run *run, int resu
     return n;
 }
 
-static void check_grant(lua_State *L, const struct tx_run *run, int result)
+static void check_grant(lua_State *L, struct tx_run *run, int result)
 {
     if (!lua_istable(L, result)) reject(L, run, "its result is not a table");
     const lua_Integer token = read_natural(L, run, result, "token");
 
-    (void) read_natural(L, run, result, "remaining");
+    if (read_natural(L, run, result, "remaining") < 0 && frame_of(run)->wants_time_limit)
+        reject(L, run, "it has ignored `max_hold`, which must be passed on to tx:grant");
     lua_getfield(L, result, "path");
     check_holder(L, run, token);
     if (lua_getfield(L, result, "paths") == LUA_TNIL) return;
@@ -197,9 +210,12 @@ void grants_check_result(lua_State *L, struct tx_run *run, int result)
     const struct host_frame *f = frame_of(run);
     const int top = lua_gettop(L);
 
-    if (!f->grant.is_declared || run->waits || lua_isnil(L, result) ||
-        value_is_null(L, result) || tx_object_is_wait(L, result))
+    if (!f->grant.is_declared || run->waits || tx_object_is_wait(L, result)) return;
+    if (lua_isnil(L, result) || value_is_null(L, result)) {
+        if (run->has_granted)
+            reject(L, run, "it has called tx:grant, but returned nothing");
         return;
+    }
     /* The built-in recipes cannot change, so the check in their tests is enough. */
     if (!run->is_built_in || run->host->checks_outcomes) check_grant(L, run, result);
     if (f == run->host->frames) {

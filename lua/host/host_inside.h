@@ -76,6 +76,7 @@ struct host_frame {
     struct recipe_caller caller;
     struct buf args, name;
     struct schema_grant grant; /* of the running function */
+    bool wants_time_limit;         /* the caller of a grant has passed `max_hold` */
     struct tx try_tx, *around_try; /* while run.tries */
 };
 

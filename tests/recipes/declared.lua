@@ -40,6 +40,11 @@ function declared.forged(tx, args)
   return args.instead or grant
 end
 
+declared.about.forgotten = { grant = {} }
+function declared.forgotten(tx)
+  tx:grant("/forged")
+end
+
 function declared.revoke(tx, args)
   return tx:revoke(args.path)
 end

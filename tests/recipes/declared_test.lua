@@ -46,13 +46,25 @@ test("only the outermost call gets the field `release`", function(t)
   t:equal(t:session():call("outer.f", LOCK), { true, true })
 end)
 
+test("a function that forgets to return its grant fails, and holds nothing", function(t)
+  t:ok(t:session():start("declared.forgotten"):error().message:find("returned nothing"))
+  t:ok(not t:exists("/forged"))
+end)
+
+test("`exclusive` names only declared arguments", function(t)
+  local source <const> =
+    "return { f = type, about = { f = { args = { key = 'name' }, grant = { exclusive = {'%s'} } } } }"
+  t:put("right", source:format("key"))
+  t:ok(select(2, pcall(t.put, t, "wrong", source:format("kye"))):find("declared arguments"))
+end)
+
 test("a result that is not a grant of the caller fails, and writes nothing", function(t)
   local ann <const>, other <const> = t:session(), t:session():call("declared.acquire", LOCK)
   t:create("/lasting")
   for _, args in ipairs {
     { instead = true }, { token = "1" }, { token = 1 }, { path = "/missing" }, { path = 5 }, { remaining = -1 },
     { path = "/lasting", token = t:stat("/lasting").czxid }, { path = other.path, token = other.token },
-    { paths = { "/forged", "/lasting" } }, { paths = "/forged" },
+    { paths = { "/forged", "/lasting" } }, { paths = "/forged" }, { max_hold = 300 },
   } do
     t:ok(ann:start("declared.forged", args):error().message:find("does not match its declaration"))
     t:ok(not t:exists("/forged"))

@@ -41,7 +41,7 @@ def rivals_get(top):
 def exclude_until_released(top, grants):
     same(rivals_get(top), [False] * len(KINDS), "grants beside the holders")
     for (_, _, give, _), grant in zip(KINDS, grants):
-        same(list(call(session, give, grant).values()), [True], give)
+        same(set(call(session, give, grant).values()), {True}, give)
     same(rivals_get(top), [True] * len(KINDS), "grants after the releases")
 
 

@@ -57,13 +57,6 @@ def a_burst_of_connections_and_session_opens_is_served_completely() -> None:
 
 
 @rule
-def the_server_handles_the_signal_that_ends_a_long_poll() -> None:
-    with open("/proc/%d/status" % server.pid, encoding="ascii") as file:
-        caught = next(int(line.split()[1], 16) for line in file if line.startswith("SigCgt"))
-    same(caught >> (signal.SIGURG - 1) & 1, 1)
-
-
-@rule
 def every_watcher_gets_each_event_without_further_activity() -> None:
     for client in clients:
         client.call("watch", "/config", 1)

@@ -95,13 +95,14 @@ def a_bundle_is_not_stored_after_a_read_has_failed():
 @rule
 def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
     restore, remove = ["set", RECIPES + "a", b"first", 3], ["delete", RECIPES + "b", 4]
+    deliberate = ["check", RECIPES + "a"]  # it permits a source that was replaced
     reset()
     prints("a put back\nb removed\n", "recipe", "rollback", "./d")
-    same(operations(), [[restore, remove]])
+    same(operations(), [[deliberate, restore, remove]])
     reset({MIGRATIONS + "a": (b"", {"czxid": 51})})
     cli("recipe", "rollback", "./d")
     same(operations(), [[["check", MIGRATIONS + "a"], restore, remove]])
-    for zxid, expected in (("20", []), ("10", [[restore, remove]]),
+    for zxid, expected in (("20", []), ("10", [[deliberate, restore, remove]]),
                            ("9", [[["delete", RECIPES + "a", 3], remove]])):
         reset({MIGRATIONS + "a.failed": (b"", {"mzxid": 21})})
         same((cli("recipe", "rollback", "./d", zxid)[0], operations()), (OK, expected), zxid)

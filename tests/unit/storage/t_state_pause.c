@@ -180,8 +180,9 @@ a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress(v
     begin();
     state_applied(s)->settled = true; /* so those keys leave no deletions */
     change(1, KEYS - 2, false);
-    for (; step_from(0, 1) == KV_PAUSED && tries < 2 * KEYS; tries++) {
-        for (int i = 0; i < 2; i++) {
+    for (; step_from(0, 1) == KV_PAUSED && tries < 4 * KEYS; tries++) {
+        /* A slice may end after one piece of a split run, so the splits must be rarer. */
+        for (int i = 0; i < 2 && tries % 8 == 0; i++) {
             char key[32];
 
             snprintf(key, sizeof key, "t00000-%05d-%d", tries, i);
