@@ -11,7 +11,7 @@ static const struct asker nobody = { 0 };
 
 enum expiry_step { EXPIRY_DONE, EXPIRY_MORE, EXPIRY_PUT_OFF };
 
-static void expire_next(struct resolver *r, struct work *w);
+static void expire_next(struct resolver *r, struct work_item *w);
 
 void expiring_init(struct expiring *e, uint64_t seed)
 {
@@ -245,7 +245,7 @@ static enum expiry_step step_all(struct resolver *r, struct buf *key)
     return step;
 }
 
-static void expire_next(struct resolver *r, struct work *w)
+static void expire_next(struct resolver *r, struct work_item *w)
 {
     struct expiring *e = &r->expiring;
     const enum expiry_queue queue = w == &e->work[EXPIRY_LOCKS] ? EXPIRY_LOCKS : EXPIRY_ALL;

@@ -19,7 +19,7 @@ enum expiry_queue { EXPIRY_LOCKS, EXPIRY_ALL, EXPIRY_QUEUES };
 enum { EXPIRY_AWAITED_MAX = 4 }; /* paths of one call, because each costs a read */
 
 struct expiring {
-    struct work work[EXPIRY_QUEUES];
+    struct work_item work[EXPIRY_QUEUES];
     uint32_t tries[EXPIRY_QUEUES];     /* that were put off in a row */
     struct kv_overlay locks;           /* the 't' keys of EXPIRY_LOCKS */
     struct buf skipped[EXPIRY_QUEUES]; /* the last key that each queue has skipped */

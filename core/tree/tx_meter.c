@@ -60,11 +60,6 @@ int tx_check_cost(struct tx *t, uint64_t cost)
             t->full ? "because the disk is full, " : "", tx_held_bytes_max(t) >> 20);
         return ERR_TOO_LARGE;
     }
-    if (t->over.marks_passed > TX_MARKS_MAX) {
-        tx_why(t, "the transaction searches too often among nodes that it has deleted: use "
-                  "several transactions");
-        return ERR_TOO_LARGE;
-    }
     if (tx_slow_seeks_us(t) > TX_SLOW_SEEKS_US_MAX) return tx_reject_slow_seeks(t);
     if (t->cost + cost <= TX_COST_MAX) return 0;
     tx_why(t,

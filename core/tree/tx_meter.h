@@ -24,7 +24,7 @@ enum {
     /* The leader waits at this cost of resolved transactions. They can be much cheaper to resolve
      * than to apply, and a server applies all chosen batches in one loop iteration. */
     UNAPPLIED_COST_MAX = TX_COST_MAX / 4,
-    TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
+    TX_LOADED_BYTES_MAX = 288 << 20, /* of deleted, replaced or checked nodes */
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
     TX_STEP_WAIT_US_MAX = 10000,     /* for the disk, in such a step */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
@@ -34,7 +34,6 @@ enum {
     TX_CACHED_BYTES_MAX =
         4 << 20, /* of changed cells; beyond it, rewriting one is slower */
     COST_OF_UNCACHED_BYTE = 4,
-    TX_MARKS_MAX = 150000, /* its own deletions that its seeks pass */
     TX_SLOW_SEEKS_US_MAX = 150000,
     COST_OF_LOADED_BYTE = TX_COST_MAX / TX_LOADED_BYTES_MAX,
     COST_OF_WALKED_NODE = 9 << 10,

@@ -368,7 +368,7 @@ static bool still_awaits_room(struct resolver *r, const struct parked_call *c)
     return awaits_room(r, c, c->result_bytes);
 }
 
-void call_run_woken(struct resolver *r, struct work *w)
+void call_run_woken(struct resolver *r, struct work_item *w)
 {
     struct parked_call *c = CONTAINER_OF(w, struct parked_call, work);
 
@@ -404,7 +404,7 @@ void call_abandon(struct resolver *r, const struct asker *a)
 }
 
 /* A `cancel` function can be slow, so it takes its user's turn like a woken call. */
-void calls_time_out_first(struct resolver *r, struct work *w)
+void calls_time_out_first(struct resolver *r, struct work_item *w)
 {
     struct deadline *due = deadlines_due(&r->calls->deadlines, r->now_ms);
 

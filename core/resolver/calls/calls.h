@@ -46,7 +46,7 @@ struct parked_call {
     size_t result_bytes;    /* of the result for which it awaits room; or 0 */
     struct buf sources;     /* as in struct script_call */
     uint32_t tries;         /* that were put off since it was woken */
-    struct work work;       /* pending from its wake-up until its run */
+    struct work_item work;  /* pending from its wake-up until its run */
     struct list by_lane;
     struct list watches;
     uint64_t wakes_seen;        /* calls.wakes when it set them */
@@ -63,8 +63,8 @@ struct parked_call {
 /* A request that came before one with a smaller seq. */
 struct held_request {
     struct asker asker;
-    struct list by_lane; /* in seq order */
-    struct work work;    /* pending once the one before it is resolved */
+    struct list by_lane;   /* in seq order */
+    struct work_item work; /* pending once the one before it is resolved */
     struct list by_age;
     uint64_t since_ms;
     uint32_t tries;           /* that were put off */
@@ -86,7 +86,7 @@ struct calls {
     struct table by_seq; /* the calls that wait, by session and seq */
     struct list lanes_all;
     struct list helds; /* all, the oldest first */
-    struct work timeouts, held_timeouts, late_answers, late_wakes;
+    struct work_item timeouts, held_timeouts, late_answers, late_wakes;
     struct cleanup_retries retries;
     struct list
         unanswered; /* of struct call_copy: their session has ended, and the batch was full */
@@ -135,8 +135,8 @@ void call_abandon(struct resolver *r, const struct asker *a);
 struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
                                 struct bytes request);
 /* The steps of `parked_call.work` and of `calls.timeouts`. */
-void call_run_woken(struct resolver *r, struct work *w);
-void calls_time_out_first(struct resolver *r, struct work *w);
+void call_run_woken(struct resolver *r, struct work_item *w);
+void calls_time_out_first(struct resolver *r, struct work_item *w);
 /* Takes it out of everything and frees it; its lane may be empty then. */
 void call_drop(struct resolver *r, struct parked_call *c);
 
@@ -151,7 +151,7 @@ bool watches_await_deletion(const struct resolver *r, struct bytes path);
 void call_ready(struct resolver *r, struct parked_call *c);
 /* The calls that wait for what these ops change become ready, now or in watches_wake_more(). */
 void watches_wake(struct resolver *r, struct bytes ops);
-void watches_wake_more(struct resolver *r, struct work *w); /* calls.late_wakes */
+void watches_wake_more(struct resolver *r, struct work_item *w); /* calls.late_wakes */
 /* Whether a wake-up can afford call_ready() for this call too. Its total starts at 0. */
 bool watches_fit_wake(const struct parked_call *c, size_t *woken_bytes);
 

@@ -95,7 +95,7 @@ static void end_pass(struct resolver *r, struct cleanup_retries *all)
     r->triggers->retry_ms = has_entries(r) ? r->now_ms + rest_ms : 0;
 }
 
-static void retry_next(struct resolver *r, struct work *w)
+static void retry_next(struct resolver *r, struct work_item *w)
 {
     struct cleanup_retries *all = CONTAINER_OF(w, struct cleanup_retries, work);
     struct buf name = { 0 };

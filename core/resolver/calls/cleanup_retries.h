@@ -9,7 +9,7 @@
 #include "core/resolver/txn/work.h"
 
 struct cleanup_retries {
-    struct work work;
+    struct work_item work;
     struct buf name; /* of the entry that this pass has tried last */
     uint64_t began_ms;
     uint32_t tries; /* of the next entry that were put off */

@@ -80,12 +80,11 @@ static enum cancel_end txn_begin_cancel(struct resolver *r, const struct parked_
     return end;
 }
 
-/* `may_be_resent`: the client may send the same seq again, and a retried `cancel` would then undo that
- * call. The record stays instead, for the end of the session. */
+/* The client may send a skipped seq again, and a retried `cancel` would then undo that call. So a retry
+ * makes the call's error final. */
 static enum cleanup_outcome txn_begin_cleanup(struct resolver *r,
                                               const struct parked_call *c,
-                                              const struct request *q, bool may_give_way,
-                                              bool may_be_resent)
+                                              const struct request *q, bool may_give_way)
 {
     if (c->only_held) {
         txn_begin(r, c->asker.session, 0);
@@ -99,10 +98,11 @@ static enum cleanup_outcome txn_begin_cleanup(struct resolver *r,
 
     if (end >= CANCEL_FAILED || (end == CANCEL_RAN && !is_built_in))
         call_leave_queues(r, c, q);
-    if (end == CANCEL_LACKS_ROOM && !may_be_resent)
+    if (end == CANCEL_LACKS_ROOM) {
         cleanup_retry_cancel(r, &c->asker, c->request);
-    if (c->has_record && (end != CANCEL_LACKS_ROOM || !may_be_resent))
-        call_record_delete(r, &c->asker);
+        r->withheld.is_skipped = false;
+    }
+    if (c->has_record) call_record_delete(r, &c->asker);
     tx_finish(&r->tx);
     return txn_awaits_recall(r) ? CLEANUP_AWAITS_RECALL : CLEANUP_DONE;
 }
@@ -115,8 +115,7 @@ static void commit_cleanup(struct resolver *r)
 enum cleanup_outcome cleanup_failed_call(struct resolver *r, struct parked_call *c,
                                          const struct request *q)
 {
-    const enum cleanup_outcome outcome =
-        txn_begin_cleanup(r, c, q, r->trying, r->withheld.is_skipped);
+    const enum cleanup_outcome outcome = txn_begin_cleanup(r, c, q, r->trying);
 
     if (outcome != CLEANUP_DONE) return outcome;
     commit_cleanup(r);
@@ -133,7 +132,7 @@ enum cleanup_outcome cleanup_withdrawn_call(struct resolver *r, struct parked_ca
     struct request q;
 
     CHECK(request_decode(c->request, &q) == 0);
-    const enum cleanup_outcome outcome = txn_begin_cleanup(r, c, &q, may_give_way, false);
+    const enum cleanup_outcome outcome = txn_begin_cleanup(r, c, &q, may_give_way);
 
     c->tries += outcome == CLEANUP_GAVE_WAY;
     if (outcome != CLEANUP_DONE) return outcome;
@@ -166,7 +165,7 @@ enum cleanup_outcome cleanup_recorded_call(struct resolver *r, struct bytes path
         const struct parked_call c =
             stored_call(r, &record.asker, record.request, tries, &q);
 
-        outcome = txn_begin_cleanup(r, &c, &q, true, false);
+        outcome = txn_begin_cleanup(r, &c, &q, true);
     } else {
         txn_begin(r, 0, 0);
     }
@@ -182,7 +181,7 @@ void cleanup_deferred_call(struct resolver *r, const struct asker *a, struct byt
     struct request q;
     const struct parked_call c = stored_call(r, a, request, r->io_budget.tries, &q);
 
-    if (txn_begin_cleanup(r, &c, &q, true, false) == CLEANUP_GAVE_WAY)
+    if (txn_begin_cleanup(r, &c, &q, true) == CLEANUP_GAVE_WAY)
         r->io_budget.gave_way = true;
 }
 

@@ -3,10 +3,12 @@
  * Such a call times out, is cancelled or fails, or its session ends. Its cleanup is one transaction:
  * the recipe's `cancel` function, if there is one, and the removal of the call's remaining queue entries.
  *
- * Invariants: K1 a client receives the call's error only after the cleanup, so a retry cannot overtake
- * it. K2 while a user's recipe has a `cancel` to run for a call, the call has a record (call_records.h),
- * so every later leader can run it. K3 a `cancel` that fails for lack of room is retried
- * (cleanup_retries.h). */
+ * Invariants: K1 while its session lives, a client receives the call's error only after the cleanup has run.
+ * K2 while a user's recipe has a `cancel` to run for a call, the call has a record (call_records.h), so
+ * every later leader can run it. K3 a `cancel` that fails for lack of room is retried (cleanup_retries.h).
+ *
+ * A retried `cancel`, and one at the end of a session, can follow the client's next call. That call has
+ * another `tx.id`, by which the function must tell them apart. */
 #ifndef CORE_RESOLVER_CALLS_CLEANUPS_H
 #define CORE_RESOLVER_CALLS_CLEANUPS_H
 

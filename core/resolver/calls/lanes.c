@@ -9,9 +9,9 @@
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
 
-static void held_run(struct resolver *r, struct work *w);
-static void helds_time_out_first(struct resolver *r, struct work *w);
-static void answer_late(struct resolver *r, struct work *w);
+static void held_run(struct resolver *r, struct work_item *w);
+static void helds_time_out_first(struct resolver *r, struct work_item *w);
+static void answer_late(struct resolver *r, struct work_item *w);
 
 struct calls *calls_new(void)
 {
@@ -173,7 +173,7 @@ static void held_charge_to(struct resolver *r, struct held_request *h, struct us
     kept_add(r, h->usage, 1, h->request.len);
 }
 
-static void held_run(struct resolver *r, struct work *w)
+static void held_run(struct resolver *r, struct work_item *w)
 {
     struct held_request *h = CONTAINER_OF(w, struct held_request, work);
     struct user_usage *const usage = h->usage;
@@ -234,7 +234,7 @@ static struct held_request *held_overdue(const struct resolver *r)
     return r->now_ms < h->since_ms + HELD_MS_MAX ? NULL : h;
 }
 
-static void helds_time_out_first(struct resolver *r, struct work *w)
+static void helds_time_out_first(struct resolver *r, struct work_item *w)
 {
     struct held_request *h = held_overdue(r);
 
@@ -281,7 +281,7 @@ static struct asker unanswered_take(struct resolver *r)
     return a;
 }
 
-static void answer_late(struct resolver *r, struct work *w)
+static void answer_late(struct resolver *r, struct work_item *w)
 {
     const struct asker a = unanswered_take(r);
 

@@ -368,7 +368,7 @@ void watches_wake(struct resolver *r, struct bytes ops)
     woken_to_ready(r);
 }
 
-void watches_wake_more(struct resolver *r, struct work *w)
+void watches_wake_more(struct resolver *r, struct work_item *w)
 {
     if (list_empty(&r->calls->waking)) return;
     struct call_watch_path *at = LIST_FIRST(&r->calls->waking, struct call_watch_path, by_waking);

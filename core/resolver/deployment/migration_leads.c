@@ -48,7 +48,7 @@ bool leads_load_some(struct resolver *r)
     return all->complete;
 }
 
-static void load_step(struct resolver *r, struct work *w)
+static void load_step(struct resolver *r, struct work_item *w)
 {
     if (leads_load_some(r)) return;
     if (r->name_pauses > 0) work_put_off(r, w, false);

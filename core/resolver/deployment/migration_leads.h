@@ -16,7 +16,7 @@ struct resolver;
 struct lead {
     struct table_link by_name;
     struct list by_age;
-    struct work work;
+    struct work_item work;
     struct user_usage *owner; /* may be NULL */
     struct buf name;
     struct undo_steps steps;
@@ -28,7 +28,7 @@ struct lead {
 struct leads {
     struct table by_name;
     struct list by_age; /* valid only while the table has an entry */
-    struct work loading;
+    struct work_item loading;
     struct buf walked; /* the last child of SCRIPT_MIGRATIONS that was examined */
     bool complete;
 };

@@ -364,7 +364,7 @@ static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
     return ran && !d->is_paused;
 }
 
-void migration_visit(struct resolver *r, struct work *w)
+void migration_visit(struct resolver *r, struct work_item *w)
 {
     struct lead *lead = CONTAINER_OF(w, struct lead, work);
     const struct bytes name = buf_bytes(&lead->name);

@@ -35,7 +35,7 @@
 
 struct resolver;
 struct want;
-struct work;
+struct work_item;
 
 /* --- called while recipes are being stored; error messages go to `why` --- */
 
@@ -57,6 +57,6 @@ void migration_abort(struct resolver *r, struct bytes member);
 
 void migrations_poll(struct resolver *r); /* in each tick */
 /* The step of a `struct lead`: one transaction of its migration. */
-void migration_visit(struct resolver *r, struct work *w);
+void migration_visit(struct resolver *r, struct work_item *w);
 
 #endif

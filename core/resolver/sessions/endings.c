@@ -28,7 +28,7 @@ enum {
 };
 
 struct ending {
-    struct work work;
+    struct work_item work;
     struct list link;
     struct table_link by_session;
     struct user_usage *usage; /* of the session's owner; may be NULL */
@@ -46,7 +46,7 @@ struct ending {
     size_t locks_next; /* the bytes of its paths that the transaction at hand takes */
 };
 
-static void step_or_skip(struct resolver *r, struct work *w);
+static void step_or_skip(struct resolver *r, struct work_item *w);
 
 static struct ending *ending_new(struct resolver *r, const struct asker *a, bool expired)
 {
@@ -320,7 +320,7 @@ static void step(struct resolver *r, struct ending *e)
 }
 
 /* While background work is suspended, only an end that somebody has asked for goes on. */
-static void step_or_skip(struct resolver *r, struct work *w)
+static void step_or_skip(struct resolver *r, struct work_item *w)
 {
     struct ending *e = CONTAINER_OF(w, struct ending, work);
     char name[SESSION_NAME_BYTES];

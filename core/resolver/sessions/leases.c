@@ -8,7 +8,7 @@
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
 
-static void dispatch_first(struct resolver *r, struct work *w);
+static void dispatch_first(struct resolver *r, struct work_item *w);
 
 struct sessions *sessions_new(void)
 {
@@ -94,7 +94,7 @@ void lease_close(struct resolver *r, const struct asker *a)
 
 /* A session that waits for its user's turn to expire. Until then, a renewal still saves it. */
 struct due_session {
-    struct work work;
+    struct work_item work;
     struct list link;
     uint64_t id;
     uint32_t tries; /* that were put off */
@@ -134,7 +134,7 @@ static bool try_expire(struct resolver *r, struct due_session *d)
     return true;
 }
 
-static void expire(struct resolver *r, struct work *w)
+static void expire(struct resolver *r, struct work_item *w)
 {
     struct due_session *d = CONTAINER_OF(w, struct due_session, work);
     const bool is_due = expiry_confirm(r->sessions->expiry, d->id, r->now_ms);
@@ -142,7 +142,7 @@ static void expire(struct resolver *r, struct work *w)
     if (!is_due || resolver_is_suspended(r) || try_expire(r, d)) due_free(d);
 }
 
-static void dispatch_first(struct resolver *r, struct work *w)
+static void dispatch_first(struct resolver *r, struct work_item *w)
 {
     const uint64_t id = expiry_first_due(r->sessions->expiry, r->now_ms);
 

@@ -138,7 +138,7 @@ void renewals_start(struct resolver *r)
     renewals_load_some(r);
 }
 
-static void renewals_step(struct resolver *r, struct work *w)
+static void renewals_step(struct resolver *r, struct work_item *w)
 {
     const struct renewals *n = &r->sessions->renewals;
 

@@ -10,16 +10,16 @@ struct renewals {
     bool loaded;                 /* ... and all of them */
     struct idle_sessions before; /* until then: the marks of the reign before */
     struct buf to_mark, to_lift;
-    struct work work;     /* loads sessions and writes marks */
-    uint64_t lifted_zxid; /* the newest transaction that lifts a mark */
+    struct work_item work; /* loads sessions and writes marks */
+    uint64_t lifted_zxid;  /* the newest transaction that lifts a mark */
 };
 
 struct sessions {
     struct expiry *expiry;
     struct renewals renewals;
-    struct work dispatch; /* moves due sessions to the queues of their users */
-    struct list due;      /* of leases.c: the sessions in those queues */
-    struct list endings;  /* of endings.c: sessions that are over and have nodes left */
+    struct work_item dispatch; /* moves due sessions to the queues of their users */
+    struct list due;           /* of leases.c: the sessions in those queues */
+    struct list endings; /* of endings.c: sessions that are over and have nodes left */
     struct table endings_by_session;
     uint64_t expiries;
 };

@@ -20,8 +20,8 @@ enum {
     RECORDS_BYTES_MAX = 16 << 10, /* what a step writes after its function */
 };
 
-static void dispatch_first(struct resolver *r, struct work *w);
-static void step_or_skip(struct resolver *r, struct work *w);
+static void dispatch_first(struct resolver *r, struct work_item *w);
+static void step_or_skip(struct resolver *r, struct work_item *w);
 
 /* --- the schedule --- */
 
@@ -132,7 +132,7 @@ void timers_poll(struct resolver *r)
     if (first_due(r) != NULL) work_add(r, &r->triggers->timers.dispatch, NULL, WORK_SYSTEM);
 }
 
-static void dispatch_first(struct resolver *r, struct work *w)
+static void dispatch_first(struct resolver *r, struct work_item *w)
 {
     struct timer *t = first_due(r);
 
@@ -154,7 +154,7 @@ static void step(struct resolver *r, struct timer *t)
     }
 }
 
-static void step_or_skip(struct resolver *r, struct work *w)
+static void step_or_skip(struct resolver *r, struct work_item *w)
 {
     struct timer *t = CONTAINER_OF(w, struct timer, work);
     char name[2 * SCRIPT_NAME_BYTES_MAX + 2]; /* the step may free `t` */

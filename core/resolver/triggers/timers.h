@@ -37,7 +37,7 @@ struct schedules {
 struct timer {
     struct table_link link; /* by recipe */
     struct deadline due;    /* UTC */
-    struct work work;       /* from then until its step */
+    struct work_item work;  /* from then until its step */
     struct list by_all, by_failing, by_unlogged;
     enum timer_kind kind;
     char recipe[SCRIPT_NAME_BYTES_MAX + 1];
@@ -53,7 +53,7 @@ struct timer {
 struct timers {
     struct table by_recipe;
     struct deadlines due;
-    struct work dispatch; /* moves due timers to the queues of their owners */
+    struct work_item dispatch; /* moves due timers to the queues of their owners */
     struct list all, failing, unlogged;
     uint64_t failing_count;
     uint64_t order;    /* of the timer that was scheduled last */

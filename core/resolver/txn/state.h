@@ -49,7 +49,7 @@ struct asker {
 struct resolver_hooks {
     /* After a transaction has reached the pending state. */
     void (*committed)(struct resolver *r, const struct txn *t);
-    /* After a recall of mirror leases, for what waited for one and is no `struct work`. */
+    /* After a recall of mirror leases, for what waited for one and is no `struct work_item`. */
     void (*recalled)(struct resolver *r);
     /* Resolves a held request whose turn has come. Returns 0, or why it was not taken. */
     int (*resolve)(struct resolver *r, const struct asker *a, const struct request *q,

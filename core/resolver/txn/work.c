@@ -20,7 +20,7 @@ static enum step_result run_first(struct work_source *source)
     if (r->holds_background && q->kind >= WORK_SESSION_EXPIRY)
         list_splice(&r->work_lists.put_off, &q->items);
     if (list_empty(&q->items)) return STEP_DONE;
-    struct work *w = LIST_FIRST(&q->items, struct work, link);
+    struct work_item *w = LIST_FIRST(&q->items, struct work_item, link);
 
     work_remove(w);
     resolver_begin_step(r, source->user);
@@ -49,20 +49,20 @@ static struct work_queue *queue_of(struct resolver *r, struct user_usage *user,
     return q;
 }
 
-void work_init(struct work *w, void (*step)(struct resolver *r, struct work *w))
+void work_init(struct work_item *w, void (*step)(struct resolver *r, struct work_item *w))
 {
-    *w = (struct work){ .step = step };
+    *w = (struct work_item){ .step = step };
     list_init(&w->link);
 }
 
-void work_continue(struct resolver *r, struct work *w)
+void work_continue(struct resolver *r, struct work_item *w)
 {
     work_remove(w);
     list_push(&w->queue->items, &w->link);
     scheduler_wake(r->scheduler, &w->queue->source);
 }
 
-void work_add(struct resolver *r, struct work *w, struct user_usage *user,
+void work_add(struct resolver *r, struct work_item *w, struct user_usage *user,
               enum work_kind kind)
 {
     if (work_is_pending(w)) return;
@@ -70,7 +70,7 @@ void work_add(struct resolver *r, struct work *w, struct user_usage *user,
     work_continue(r, w);
 }
 
-void work_put_off(struct resolver *r, struct work *w, bool awaits_recall)
+void work_put_off(struct resolver *r, struct work_item *w, bool awaits_recall)
 {
     work_remove(w);
     list_push(awaits_recall ? &r->work_lists.recalling : &r->work_lists.put_off, &w->link);
@@ -78,7 +78,8 @@ void work_put_off(struct resolver *r, struct work *w, bool awaits_recall)
 
 void work_resume(struct resolver *r, struct list *put_off)
 {
-    while (!list_empty(put_off)) work_continue(r, LIST_FIRST(put_off, struct work, link));
+    while (!list_empty(put_off))
+        work_continue(r, LIST_FIRST(put_off, struct work_item, link));
 }
 
 void work_lists_init(struct work_lists *all)

@@ -28,11 +28,11 @@ enum work_kind {
     WORK_KINDS,
 };
 
-struct work {
+struct work_item {
     struct list link;
     struct work_queue *queue;
     /* The item is in no list then. The step adds it again if it has more to do, and may free it. */
-    void (*step)(struct resolver *r, struct work *w);
+    void (*step)(struct resolver *r, struct work_item *w);
 };
 
 struct work_queue {
@@ -57,23 +57,23 @@ void work_lists_init(struct work_lists *all);
 /* When the term ends, after every item has been removed. */
 void work_lists_clear(struct resolver *r);
 
-void work_init(struct work *w, void (*step)(struct resolver *r, struct work *w));
+void work_init(struct work_item *w, void (*step)(struct resolver *r, struct work_item *w));
 /* Appends the item to a queue of `user`, which may be NULL. An item that is in a list stays there. */
-void work_add(struct resolver *r, struct work *w, struct user_usage *user,
+void work_add(struct resolver *r, struct work_item *w, struct user_usage *user,
               enum work_kind kind);
 /* Appends the item to the queue that it was in last. */
-void work_continue(struct resolver *r, struct work *w);
+void work_continue(struct resolver *r, struct work_item *w);
 /* The item returns to that queue in the next tick, or as soon as the disk or a prefetch allows. With
  * `awaits_recall`, it returns when a recall of mirror leases has ended. */
-void work_put_off(struct resolver *r, struct work *w, bool awaits_recall);
+void work_put_off(struct resolver *r, struct work_item *w, bool awaits_recall);
 void work_resume(struct resolver *r, struct list *put_off);
 
-static inline void work_remove(struct work *w)
+static inline void work_remove(struct work_item *w)
 {
     list_remove(&w->link);
 }
 
-static inline bool work_is_pending(const struct work *w)
+static inline bool work_is_pending(const struct work_item *w)
 {
     return !list_empty(&w->link);
 }

@@ -482,7 +482,7 @@ static void a_write_of_an_attached_node_ends_the_cleanup_too(void)
 
 static void a_cleanup_loads_a_limited_amount_of_attached_data(void)
 {
-    for (int mib = 30; mib <= 34; mib += 4) {
+    for (int mib = 70; mib <= 74; mib += 4) {
         begin_guarded();
         g.scripts.run = run_with_large_entry;
         for (int i = 0; i < mib; i++) {
@@ -491,7 +491,7 @@ static void a_cleanup_loads_a_limited_amount_of_attached_data(void)
         }
         pass(TRANSIENT_CHECK_MS);
         OK(goes("/dir/used"));
-        IS(rig_exists(&g, "/dir"), mib > 32);
+        IS(rig_exists(&g, "/dir"), mib > 72);
         end();
     }
 }

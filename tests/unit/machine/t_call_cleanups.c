@@ -135,6 +135,25 @@ static void a_cancel_that_fails_at_a_quota_runs_once_there_is_room(void)
     end_after_one_retry();
 }
 
+static void so_does_one_whose_call_has_failed_on_a_full_disk(void)
+{
+    const size_t call = begin_with_call(
+        "local function add(tx) tx:create('/out/', '', { sequential = true }) end "
+        "return { cancel = add, f = function(tx) if tx:exists('/out/done') then add(tx) "
+        "end "
+        "return tx:wait() end }");
+
+    trial_lose_leader(&t);
+    create("/out/done", "");
+    resolver_full(t.resolver, true);
+    trial_resend(&t, call);
+    IS(answer(call)->code, ERR_DISK_FULL);
+    IS(session_judge(trial_view(&t), caller, 1, 0), SESSION_REPEATED);
+    resolver_full(t.resolver, false);
+    trial_advance(&t, 10000);
+    end_with_cancels(2);
+}
+
 static void begin_with_trigger(const char *body)
 {
     begin();
@@ -211,6 +230,7 @@ int main(void)
     TEST(nor_is_one_whose_record_an_older_leader_has_left);
     TEST(an_error_waits_for_the_cleanup_of_its_call);
     TEST(a_cancel_that_fails_at_a_quota_runs_once_there_is_room);
+    TEST(so_does_one_whose_call_has_failed_on_a_full_disk);
     TEST(so_does_the_trigger_of_an_expiry);
     TEST(a_trigger_that_fails_by_itself_is_not_retried);
     TEST(a_session_with_a_cleanup_still_loses_its_nodes_at_once);

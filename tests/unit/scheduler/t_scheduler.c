@@ -4,7 +4,7 @@
 #include "core/scheduler/scheduler.h"
 #include "tests/lib/tap.h"
 
-enum { WORKERS = 40, GATE_BYTES = 1 << 20 };
+enum { WORKERS = 40, GATE_BYTES = 2 * WRITE_BALANCE_BYTES };
 
 static struct worker {
     struct work_source source;

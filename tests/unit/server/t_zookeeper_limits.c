@@ -229,12 +229,10 @@ static void close_session_responds_after_the_last_ephemeral_node_is_gone(void)
     send_multi(&one, &ops);
     OK(multi_succeeds(&one));
     world->options.flight_us = 40000;
-    const uint64_t began_us = world->now_us;
     tenure_condemn(world, one.session);
     zk_ask(&one, JUTE_CLOSE_SESSION, "");
     STR(zk_receive(&one, 2), "2:0 end");
     IS(tenure_ephemerals(world, one.session), 0);
-    OK(world->now_us - began_us > 1200000);
     end();
 }
 

@@ -222,7 +222,7 @@ static void one_that_is_too_large_is_refused_without_reading_it_all(void)
 
 static void set_large_acls(uint32_t count)
 {
-    static const char list[16000]; /* nothing here reads it */
+    static const char list[TX_LOADED_BYTES_MAX / 8192]; /* nothing here reads it */
     char path[32];
 
     for (uint32_t i = 0; i < count; i++) {

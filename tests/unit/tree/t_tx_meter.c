@@ -449,7 +449,7 @@ static void passing_over_large_hidden_children_ends_in_a_denial_early(void)
     struct kv_far far = { 0 };
 
     fresh();
-    plant("/p", 80, MIB - 100);
+    plant("/p", TX_LOADED_BYTES_MAX / MIB / 2 + 16, MIB - 100);
     t.who = &who;
     t.over.view.far = &far;
     seek_in_memory = t.over.view.seek;
