@@ -693,6 +693,7 @@ struct replica_status replica_status(const struct replica *r)
         .pending_writes = r->writes.count,
         .pending_reads = r->reads.count,
         .sessions_leased = stats.leased,
+        .sessions_expired = stats.expiries,
         .rounds_spared = r->reads.leased,
         .peer_confirmed = r->reads.peer_confirmed,
         .waiting_calls = stats.waiting,

@@ -267,7 +267,7 @@ struct replica_status {
     bool ready;           /* has a leader, is caught up, has disk space and is not stopping */
     const struct placement *placements; /* of all servers, by id - 1; borrowed */
     uint32_t disk_us;       /* how long own log writes take, smoothed */
-    uint64_t pending_writes, pending_reads, sessions_leased, waiting_calls;
+    uint64_t pending_writes, pending_reads, sessions_leased, sessions_expired, waiting_calls;
     uint64_t rounds_spared; /* read rounds whose place a lease took */
     uint64_t peer_confirmed; /* requests for a read index that needed no round (P14) */
     struct format_version level;     /* that the cluster stands at, by what is applied here */

@@ -92,6 +92,8 @@
     M(COUNTER, user_limit_hits, "limit",                                                   \
       "Number of times that a user reached a per-user limit. The label names the limit's " \
       "configuration key.")                                                                \
+    M(COUNTER, keys_refused, "",                                                           \
+      "Number of clients that were rejected for an unknown, revoked or expired key.")      \
     M(COUNTER, connections_ended, "",                                                      \
       "Number of connections that the server closed because the client sent invalid "      \
       "input, did not finish a message, or did not read its responses.")                   \
@@ -107,6 +109,8 @@
     M(GAUGE, requests_pending, "", "Requests on this server that have no response yet.")   \
     M(GAUGE, sessions, "",                                                                 \
       "Number of open sessions. Only the leader reports this metric.")                     \
+    M(COUNTER, sessions_expired, "",                                                       \
+      "Number of sessions that this server has expired as the leader.")                    \
     M(GAUGE, watches, "", "Number of watches that clients have set on this server.")       \
     M(GAUGE, mirror_leases, "",                                                            \
       "Number of mirror leases that this server's clients hold, including expired leases " \

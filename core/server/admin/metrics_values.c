@@ -390,6 +390,8 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put(o, a->service->admission.evictions);
     case METRIC_user_limit_hits:
         return put_limit_hits(o, &a->service->user_shares);
+    case METRIC_keys_refused:
+        return put(o, counters.keys_refused);
     case METRIC_connections_ended:
         return put(o, counters.conns_ended);
     case METRIC_client_received_bytes:
@@ -407,6 +409,8 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_sessions:
         if (r.serving) put(o, r.sessions_leased);
         return;
+    case METRIC_sessions_expired:
+        return put(o, r.sessions_expired);
     case METRIC_watches:
         return put(o, watch_count(&a->service->feed.watches));
     case METRIC_mirror_leases:

@@ -11,6 +11,7 @@
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/read_auth.h"
+#include "core/server/net/counters.h"
 #include "core/server/net/local_peer.h"
 #include "core/session/session.h"
 #include "core/tree/node.h"
@@ -106,6 +107,7 @@ static int doubt(struct conn *c, const char **why)
         log_line(LOG_WARN, "clients", "msg=\"a client's key was refused\" connection=%llu",
                  (unsigned long long) c->number);
         audit_log_login(c, "bad_key");
+        counters.keys_refused++;
         return end(c, ERR_BAD_KEY);
     }
     c->was_doubted = true;

@@ -120,11 +120,14 @@ void address_of_caller(const uv_stream_t *stream, char out[ADDRESS_TEXT_MAX])
     if (stream->type != UV_TCP || uv_tcp_getpeername((const uv_tcp_t *) stream,
                                                      (struct sockaddr *) &name, &len) != 0)
         return;
-    const bool six = name.ss_family == AF_INET6;
     const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *) &name;
     const struct sockaddr_in *in = (const struct sockaddr_in *) &name;
+    /* An IPv4 client of a listener on [::] keeps its IPv4 form. */
+    const bool mapped = name.ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr);
+    const bool six = name.ss_family == AF_INET6 && !mapped;
     const void *number = six ? (const void *) &in6->sin6_addr : &in->sin_addr;
-    (void) inet_ntop(name.ss_family, number, host, sizeof host);
+    if (mapped) number = &in6->sin6_addr.s6_addr[12];
+    (void) inet_ntop(six ? AF_INET6 : AF_INET, number, host, sizeof host);
     snprintf(out, ADDRESS_TEXT_MAX, six ? "[%s]:%u" : "%s:%u", host,
              (unsigned) ntohs(six ? in6->sin6_port : in->sin_port));
 }

@@ -40,6 +40,7 @@ struct counters {
     uint64_t input_ns;
     uint64_t leader_changes;
     uint64_t conns_refused; /* client connections rejected because of a limit */
+    uint64_t keys_refused;
     /* The number of connections closed because the client violated the protocol, sent too
      * slowly or did not read its responses. */
     uint64_t conns_ended;

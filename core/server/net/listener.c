@@ -69,6 +69,11 @@ int listener_open(uv_loop_t *loop, uv_tcp_t *tcp, struct address *a,
     if (address_resolve(loop, a, &name) != 0)
         return refuse(UV_EAI_NONAME, a, why, why_size);
     int error = uv_tcp_bind(tcp, (const struct sockaddr *)&name, 0);
+    /* [::] means all addresses, also on a kernel without IPv6. */
+    if (error == UV_EAFNOSUPPORT && address_is_everywhere(a)) {
+        CHECK(uv_ip4_addr("0.0.0.0", a->port, (struct sockaddr_in *)&name) == 0);
+        error = uv_tcp_bind(tcp, (const struct sockaddr *)&name, 0);
+    }
     if (error == 0) error = uv_listen((uv_stream_t *)tcp, BACKLOG, on_connection);
     if (error != 0) return refuse(error, a, why, why_size);
     keep_alive(tcp);
