@@ -12,8 +12,23 @@ result $? "promtool is there"
 "$promtool" check rules "$rules" >"$dir/out" 2>&1
 result $? "the alerts are sound"
 
-"$promtool" test rules tests/project/monitoring/alerts_test.yml >"$dir/out" 2>&1
+grep -v '^ *\(description\|runbook_url\):' "$rules" >"$dir/alerts.yml"
+cp tests/project/monitoring/alerts_test.yml "$dir"
+"$promtool" test rules "$dir/alerts_test.yml" >"$dir/out" 2>&1
 result $? "each alert fires for what it is about, and for nothing else"
+
+python3 - "$rules" <<'PYTHON' >"$dir/out" 2>&1
+import re, sys
+page = "docs/operations/alerts.md"
+entries = dict(re.findall(r"(?m)^## (\w+)\n\n\*(\w+)\.\* \S", open(page, encoding="utf-8").read()))
+for alert in open(sys.argv[1], encoding="utf-8").read().split("- alert: ")[1:]:
+    name = alert.split()[0]
+    assert re.search(r"description: (Check|Delete|Find|Fix|Free|Postpone|Read|Repair|Replace|Run|Set|Stop|Take) ", alert), name
+    assert "runbook_url: %s#%s\n" % (page, name.lower()) in alert, name
+    assert "severity: " + entries.pop(name).lower() in alert, name
+assert not entries, entries
+PYTHON
+result $? "each alert names an action, and links to its entry in the runbook"
 
 # promtool cannot read dashboards, so each dashboard query is checked as a rule.
 python3 - "$dir/rules.yml" <<'PYTHON' >"$dir/out" 2>&1

@@ -58,16 +58,6 @@ def the_capacity_commands_work() -> None:
 
 
 @rule
-def each_alert_has_an_entry_with_its_severity() -> None:
-    packaged = re.findall(r"alert: (\w+).*?severity: (\w+)",
-                          text_of("cli/packaging/monitoring/alerts.yml"), re.S)
-    explained = re.findall(r"^### (Tidelock\w+)\n\n\*(\w+)\.\*",
-                           text_of("docs/operations/monitoring.md"), re.M)
-    assert packaged
-    same(sorted((name, level.lower()) for name, level in explained), sorted(packaged), "alerts")
-
-
-@rule
 def the_server_contains_each_documented_log_message() -> None:
     section = text_of("docs/operations/troubleshooting.md").split("\n## Log messages\n")[1]
     messages = re.findall(r"`([^`]+)`", " ".join(re.findall(r"^\| (`[^|]*)\|", section, re.M)))

@@ -1,6 +1,7 @@
 # For `promtool test rules`: the fault that fires each alert of
 # cli/packaging/monitoring/alerts.yml. The last test is a healthy day, on which no alert may fire.
-rule_files: [../../../cli/packaging/monitoring/alerts.yml]
+# monitoring.sh runs this file beside a copy of the rules whose only annotation is the summary.
+rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: nobody leads
@@ -102,7 +103,7 @@ tests:
         alertname: TidelockLeadersChange
         exp_alerts:
           - exp_labels: { severity: ticket, job: tidelock }
-            exp_annotations: { summary: "tidelock had more than three leader changes in 15 minutes; check the network and the disks." }
+            exp_annotations: { summary: "tidelock had more than three leader changes in 15 minutes." }
       - eval_time: 20m
         alertname: TidelockStalls
         exp_alerts:
@@ -126,7 +127,7 @@ tests:
         alertname: TidelockStateDiffers
         exp_alerts:
           - exp_labels: { severity: page, instance: b }
-            exp_annotations: { summary: "The on-disk state of b is corrupt; check its disk." }
+            exp_annotations: { summary: "The on-disk state of b is corrupt." }
       - eval_time: 20m
         alertname: TidelockClockIsOff
         exp_alerts:
@@ -192,7 +193,7 @@ tests:
           - exp_labels: { severity: ticket, job: tidelock }
             exp_annotations: { summary: "No server of tidelock could write to the archive for 20m 0s." }
 
-  - name: all servers are down, and were never seen or are too old to export their cluster's name
+  - name: all servers are down, and their cluster's name is unknown
     interval: 1m
     input_series:
       - { series: 'up{job="tidelock", instance="a"}', values: "0x10" }
@@ -249,15 +250,62 @@ tests:
           - exp_labels: { severity: ticket, job: pods, instance: c }
             exp_annotations: { summary: "c has been unreachable for five minutes." }
 
-  - name: a rollback to a version that does not export the cluster's name is not an outage
+  - name: requests fail and are slow, keys are refused, and sessions expire
     interval: 1m
     input_series:
-      - { series: 'up{job="tidelock", instance="a"}', values: "1x30" }
-      - { series: 'tidelock_cluster_info{job="tidelock", instance="a", name="prod"}', values: "1x4 stale" }
-      - { series: 'tidelock_voters{job="tidelock", instance="a"}', values: "3x30" }
+      - { series: 'tidelock_requests_total{job="tidelock", instance="a", result="ok"}', values: "0+500x30" }
+      - { series: 'tidelock_requests_total{job="tidelock", instance="a", result="no_node"}', values: "0+445x30" }
+      - { series: 'tidelock_requests_total{job="tidelock", instance="a", result="too_large"}', values: "0+5x30" }
+      - { series: 'tidelock_requests_total{job="tidelock", instance="b", result="busy"}', values: "0+50x30" }
+      - { series: 'tidelock_request_seconds_bucket{instance="a", class="write", le="0.5"}', values: "0+90x30" }
+      - { series: 'tidelock_request_seconds_bucket{instance="a", class="write", le="1"}', values: "0+100x30" }
+      - { series: 'tidelock_request_seconds_bucket{instance="a", class="write", le="+Inf"}', values: "0+100x30" }
+      - { series: 'tidelock_request_seconds_bucket{instance="a", class="call", le="10"}', values: "0x30" }
+      - { series: 'tidelock_request_seconds_bucket{instance="a", class="call", le="+Inf"}', values: "0+100x30" }
+      - { series: 'tidelock_keys_refused_total{job="tidelock", instance="a"}', values: "0+1x30" }
+      - { series: 'tidelock_keys_refused_total{job="typo", instance="c"}', values: "0x10 1x20" }
+      - { series: 'tidelock_sessions_expired_total{job="tidelock", instance="a"}', values: "0+1x30" }
+      - { series: 'tidelock_sessions_expired_total{job="crash", instance="c"}', values: "0x10 1x20" }
     alert_rule_test:
       - eval_time: 20m
-        alertname: TidelockIsDown
+        alertname: TidelockRequestsFail
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: tidelock, result: busy }
+            exp_annotations: { summary: "5% of the requests to tidelock fail with busy." }
+      - eval_time: 20m
+        alertname: TidelockRequestsAreSlow
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a, class: write }
+            exp_annotations: { summary: "One write in a hundred on a takes more than half a second." }
+      - eval_time: 20m
+        alertname: TidelockKeysAreRefused
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: tidelock }
+            exp_annotations: { summary: "Clients of tidelock keep connecting with an unknown, revoked or expired key." }
+      - eval_time: 20m
+        alertname: TidelockSessionsExpire
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: tidelock }
+            exp_annotations: { summary: "More than five sessions of tidelock expired in 15 minutes, and lost their locks." }
+
+  - name: one server's archive hangs, and another server could not start again
+    interval: 1m
+    input_series:
+      - { series: 'tidelock_archive_failing{instance="a"}', values: "0x40" }
+      - { series: 'tidelock_archive_delay_seconds{instance="a"}', values: "0+60x40" }
+      - { series: 'tidelock_archive_delay_seconds{instance="b"}', values: "30x40" }
+      - { series: 'tidelock_reboot_unsafe{instance="b"}', values: "1x40" }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: TidelockArchiveIsFailing
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations: { summary: "a cannot write to its archive directory." }
+      - eval_time: 35m
+        alertname: TidelockWouldNotSurviveReboot
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: b }
+            exp_annotations: { summary: "A reboot would not bring back b and its backups as they run now." }
 
   - name: an archive with a gap, a request that crashed a server, and rules that are not enforced
     interval: 1m
@@ -272,17 +320,17 @@ tests:
         alertname: TidelockArchiveHasGap
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "The archive of a has a gap; take a new backup." }
+            exp_annotations: { summary: "The archive of a has a gap." }
       - eval_time: 31m
         alertname: TidelockPermissionsAreNotEnforced
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "a has users and rules, but does not enforce them; set access = closed." }
+            exp_annotations: { summary: "a has users and rules, but does not enforce them." }
       - eval_time: 6m
         alertname: TidelockBackgroundWorkIsNotDone
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "a skips or has suspended expiries, timers or migrations; run tidelock doctor." }
+            exp_annotations: { summary: "a skips or has suspended expiries, timers or migrations." }
       - eval_time: 1m
         alertname: TidelockRequestIsQuarantined
         exp_alerts:
