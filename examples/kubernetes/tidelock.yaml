@@ -1,4 +1,4 @@
-# Generated from the Helm chart by tests/kubernetes/generate.py (134cd8e417255edf).
+# Generated from the Helm chart by tests/kubernetes/generate.py (62a509733523903c).
 ---
 # Only servers may connect to the peer port. Clients authenticate, so their port is not restricted.
 apiVersion: networking.k8s.io/v1
@@ -15,7 +15,7 @@ spec:
     - ports: [{ port: 7401 }]
       from: [{ podSelector: { matchLabels: { app: tidelock } } }]
 ---
-# Nodes are drained one at a time, so the cluster keeps its quorum.
+# Drains and `operate restart` stop a server only while all others are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -23,8 +23,119 @@ metadata:
   labels: { app: tidelock }
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app: tidelock }
+---
+# The Jobs of the script `operate`, which fills in the words between @ signs. They are only text
+# here, so that no upgrade or rollback can start them.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: tidelock-recovery
+  labels: { app: tidelock-recovery }
+data:
+  verify: |
+    apiVersion: batch/v1
+    kind: Job
+    metadata:
+      name: tidelock-recovery
+    spec:
+      backoffLimit: 0
+      template:
+        metadata:
+          labels: {"app":"tidelock-recovery"}
+        spec:
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext: {"fsGroup":999,"fsGroupChangePolicy":"OnRootMismatch","runAsGroup":999,"runAsNonRoot":true,"runAsUser":999,"seccompProfile":{"type":"RuntimeDefault"}}
+          restartPolicy: Never
+          containers:
+            - name: verify
+              image: registry.example/tidelock:0.5.0
+              resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+              securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
+              command: [tidelock, backup, verify, "/var/lib/tidelock-backup/@FILE@"]
+              volumeMounts:
+                - { name: backup, mountPath: /var/lib/tidelock-backup }
+          volumes:
+            - name: backup
+              persistentVolumeClaim: { claimName: tidelock-backup }
+  restore: |
+    apiVersion: batch/v1
+    kind: Job
+    metadata:
+      name: tidelock-recovery
+    spec:
+      backoffLimit: 0
+      template:
+        metadata:
+          labels: {"app":"tidelock-recovery"}
+        spec:
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext: {"fsGroup":999,"fsGroupChangePolicy":"OnRootMismatch","runAsGroup":999,"runAsNonRoot":true,"runAsUser":999,"seccompProfile":{"type":"RuntimeDefault"}}
+          restartPolicy: Never
+          initContainers:
+            - name: set-aside
+              image: registry.example/tidelock:0.5.0
+              resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+              securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
+              args: [set-aside, --data, /var/lib/tidelock]
+              volumeMounts:
+                - { name: data, mountPath: /var/lib/tidelock }
+          containers:
+            - name: restore
+              image: registry.example/tidelock:0.5.0
+              resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+              securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
+              args: [restore, "--from=/var/lib/tidelock-backup/@FILE@", @FLAGS@
+                "--config=/etc/tidelock/tidelockd.conf", "--id=@ID@",
+                "--advertise=tidelock-@POD@.tidelock-peers.$(POD_NAMESPACE).svc:7400",
+                "--advertise-peer=tidelock-@POD@.tidelock-peers:7401"]
+              env:
+                - name: POD_NAMESPACE
+                  valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+              volumeMounts:
+                - { name: data, mountPath: /var/lib/tidelock }
+                - { name: configuration, mountPath: /etc/tidelock/tidelockd.conf, subPath: tidelockd.conf }
+                - { name: tls, mountPath: /etc/tidelock/tls, readOnly: true }
+                - { name: backup, mountPath: /var/lib/tidelock-backup }
+          volumes:
+            - name: data
+              persistentVolumeClaim: { claimName: data-tidelock-@POD@ }
+            - name: configuration
+              configMap: { name: tidelock }
+            - name: tls
+              secret: { secretName: tidelock-server, defaultMode: 0440 }
+            - name: backup
+              persistentVolumeClaim: { claimName: tidelock-backup }
+  recover: |
+    apiVersion: batch/v1
+    kind: Job
+    metadata:
+      name: tidelock-recovery
+    spec:
+      backoffLimit: 0
+      template:
+        metadata:
+          labels: {"app":"tidelock-recovery"}
+        spec:
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext: {"fsGroup":999,"fsGroupChangePolicy":"OnRootMismatch","runAsGroup":999,"runAsNonRoot":true,"runAsUser":999,"seccompProfile":{"type":"RuntimeDefault"}}
+          restartPolicy: Never
+          containers:
+            - name: recover
+              image: registry.example/tidelock:0.5.0
+              resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+              securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
+              args: [recover, --data, /var/lib/tidelock, --i-lost-the-majority]
+              volumeMounts:
+                - { name: data, mountPath: /var/lib/tidelock }
+          volumes:
+            - name: data
+              persistentVolumeClaim: { claimName: data-tidelock-@POD@ }
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -35,24 +146,15 @@ data:
   tidelockd.conf: |
     cluster = tidelock
     data    = /var/lib/tidelock
-    client  = 0.0.0.0:7400
-    peer    = 0.0.0.0:7401
-    admin   = 0.0.0.0:7402
+    client  = [::]:7400
+    peer    = [::]:7401
+    admin   = [::]:7402
     tls     = /etc/tidelock/tls/server.pem
     access  = closed
     # The pod tidelock-0 is server 1. A pod with an empty volume joins the cluster if it exists.
     members = 1=tidelock-0.tidelock-peers:7401, 2=tidelock-1.tidelock-peers:7401, 3=tidelock-2.tidelock-peers:7401
     bootstrap = auto
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: tidelock-backup
-  labels: { app: tidelock-backup }
-  annotations: { helm.sh/resource-policy: keep }
-spec:
-  accessModes: [ReadWriteOnce]
-  resources: { requests: { storage: 20Gi } }
+    tree-bytes-max = 2147483648
 ---
 # For applications: any server that is ready. It reports the addresses of the others.
 apiVersion: v1
@@ -61,6 +163,8 @@ metadata:
   name: tidelock
   labels: { app: tidelock }
 spec:
+  type: ClusterIP
+  ipFamilyPolicy: PreferDualStack
   selector: { app: tidelock }
   ports:
     - { name: client, port: 7400, targetPort: client }
@@ -90,32 +194,23 @@ spec:
   serviceName: tidelock-peers
   replicas: 3 # must match `members`
   podManagementPolicy: Parallel # the first start needs all pods
+  # A rolling update ignores the PodDisruptionBudget, and stops a pod even while another is down.
+  # `operate restart` evicts the pods instead.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   minReadySeconds: 10
   selector:
     matchLabels: { app: tidelock }
   template:
     metadata:
-      labels: { app: tidelock }
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "7402"
-        checksum/config: "0c9fad56cef0316b"
+      labels: {"app":"tidelock"}
+      annotations: {"checksum/config":"2c598f689637ba52","prometheus.io/port":"7402","prometheus.io/scrape":"true"}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
-        fsGroup: 999
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+      securityContext: {"fsGroup":999,"fsGroupChangePolicy":"OnRootMismatch","runAsGroup":999,"runAsNonRoot":true,"runAsUser":999,"seccompProfile":{"type":"RuntimeDefault"}}
       terminationGracePeriodSeconds: 30 # to transfer leadership and finish requests
+      affinity: {"podAntiAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":[{"labelSelector":{"matchExpressions":[{"key":"tidelock/shares-node","operator":"DoesNotExist"}],"matchLabels":{"app":"tidelock"}},"topologyKey":"kubernetes.io/hostname"}]}}
       topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector: { matchLabels: { app: tidelock } }
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -123,11 +218,8 @@ spec:
       containers:
         - name: tidelockd
           image: registry.example/tidelock:0.5.0
-          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+          securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
           args:
             - --config=/etc/tidelock/tidelockd.conf
             - --advertise=$(POD_NAME).tidelock-peers.$(POD_NAMESPACE).svc:7400
@@ -163,11 +255,13 @@ spec:
             - { name: data, mountPath: /var/lib/tidelock }
             - { name: configuration, mountPath: /etc/tidelock/tidelockd.conf, subPath: tidelockd.conf }
             - { name: tls, mountPath: /etc/tidelock/tls, readOnly: true }
+            - { name: spool, mountPath: /var/tmp } # for imports and restores of subtrees
       volumes:
         - name: configuration
           configMap: { name: tidelock }
         - name: tls
           secret: { secretName: tidelock-server, defaultMode: 0440 }
+        - { name: spool, emptyDir: {} }
   persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
   volumeClaimTemplates:
     - metadata:
@@ -183,7 +277,6 @@ metadata:
   labels: { app: tidelock-backup }
 spec:
   schedule: "0 * * * *"
-  suspend: false
   concurrencyPolicy: Forbid
   successfulJobsHistoryLimit: 1
   jobTemplate:
@@ -192,26 +285,17 @@ spec:
       activeDeadlineSeconds: 3000 # a pod that hangs must not block later backups
       template:
         metadata:
-          labels: { app: tidelock-backup }
+          labels: {"app":"tidelock-backup"}
         spec:
           automountServiceAccountToken: false
           enableServiceLinks: false
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 999
-            runAsGroup: 999
-            fsGroup: 999
-            fsGroupChangePolicy: OnRootMismatch
-            seccompProfile: { type: RuntimeDefault }
+          securityContext: {"fsGroup":999,"fsGroupChangePolicy":"OnRootMismatch","runAsGroup":999,"runAsNonRoot":true,"runAsUser":999,"seccompProfile":{"type":"RuntimeDefault"}}
           restartPolicy: Never
           initContainers:
             - name: save
               image: registry.example/tidelock:0.5.0
-              resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: { drop: [ALL] }
+              resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+              securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               command: [tidelock, backup, save]
               args:
                 - --dir=/var/lib/tidelock-backup
@@ -228,11 +312,8 @@ spec:
           containers:
             - name: list
               image: registry.example/tidelock:0.5.0
-              resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: { drop: [ALL] }
+              resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+              securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               command: [tidelock, backup, list, /var/lib/tidelock-backup]
               volumeMounts:
                 - { name: backup, mountPath: /var/lib/tidelock-backup }

@@ -5,10 +5,9 @@ Method: no Kubernetes. Each pod is a network, a host name and a view of files of
 network that is the test's. The servers in them get the manifest's flags, configuration, variables
 and volumes; names of pods are in a file that all of them see as /etc/hosts. Probes are asked as
 the manifest says, and the README's `kubectl exec` commands are run in the pods. The containers of
-Jobs run in the same way. tests/kubernetes/jobs.yaml stands in for the README's `helm upgrade`.
+Jobs run in the same way. tests/kubernetes/validate.py covers Helm and the script `operate`.
 """
 import http.client
-import json
 import os
 import re
 import shutil
@@ -52,7 +51,6 @@ folder = make_folder()
 hosts = os.path.join(folder, "hosts")
 with open(MANIFEST, encoding="utf-8") as file:
     objects = {o["kind"] + "/" + o["metadata"]["name"]: o for o in yaml.safe_load_all(file)}
-jobs = dict(zip(generate.PROCEDURES, yaml.safe_load_all(generate.JOBS.read_text())))
 full_set = objects["StatefulSet/tidelock"]["spec"]
 pod_spec = full_set["template"]["spec"]
 container = pod_spec["containers"][0]
@@ -103,6 +101,8 @@ class Pod:
             volume, path = volumes.get(mount["name"]), mount["mountPath"]
             if volume is None:
                 claims.append(self.volume + ":" + path)
+            elif "emptyDir" in volume:
+                continue
             elif "secret" in volume:
                 shutil.copy(folder + "/server.pem", self.folder + path)
             elif "configMap" in volume:
@@ -143,6 +143,11 @@ class Pod:
     def lose_volume(self) -> None:
         shutil.rmtree(self.volume)
         os.mkdir(self.volume)
+
+    def answers_over_ipv6(self) -> bool:
+        connect = "import socket\nfor p in 7400, 7401, 7402: socket.create_connection(('::1', p))"
+        return subprocess.call(["nsenter", "-t", str(self.process.pid), "--net", sys.executable,
+                                "-c", connect]) == 0
 
     def probe(self, kind: str) -> bool:
         """Like the kubelet, treats the statuses 200 to 399 as success."""
@@ -196,16 +201,10 @@ def back_up() -> str:
     return output
 
 
-def upgrade(value: str = "", backup: str = "FILE") -> Tuple[bool, str]:
-    """`helm upgrade`, with or without `--set VALUE`."""
-    for pod in pods:
-        if value:
-            pod.end()
-        else:
-            pod.start()
-    if not value:
-        return True, ""
-    return run_job(json.loads(json.dumps(jobs[value]["spec"]).replace("FILE", backup)))
+def recovery_job(name: str, pod: int = 0, backup: str = "") -> Any:
+    words = {"POD": str(pod), "ID": str(pod + 1), "FILE": backup, "FLAGS": ""}
+    text = objects["ConfigMap/tidelock-recovery"]["data"][name]
+    return yaml.safe_load(re.sub(r"@(\w+)@", lambda match: words[match[1]], text))
 
 
 def readme_section(heading: str) -> str:
@@ -213,22 +212,18 @@ def readme_section(heading: str) -> str:
         return readme.read().split("# " + heading + "\n")[1].split("\n##")[0]
 
 
-def follow_procedure(heading: str, backup: str = "FILE") -> None:
-    """Does what Kubernetes does for each command that changes something."""
-    for line in readme_section(heading).split("```console\n")[1].split("```")[0].splitlines():
-        if line.startswith("helm upgrade "):
-            succeeded, output = upgrade(line.partition("--set ")[2], backup)
-            assert succeeded, output
-        elif line.startswith("kubectl delete pvc "):
-            for name in line.split()[3:]:
-                shutil.rmtree(claim(name))
-                claim(name)
-        elif line.startswith("kubectl rollout status "):
-            all_ready()
-        elif line.startswith("kubectl create job --from=cronjob/tidelock-backup "):
-            back_up()
-        else:
-            assert re.match(r"kubectl (logs|wait|exec \S+ -- tidelock status) ", line), line
+def rebuild(job: str, kept: int, backup: str = "") -> None:
+    """Does what `operate restore` and `operate recover` make Kubernetes do."""
+    for pod in pods:
+        pod.end()
+    succeeded, output = run_job(recovery_job(job, kept, backup)["spec"])
+    assert succeeded, output
+    for pod in pods:
+        if pod is not pods[kept]:
+            pod.lose_volume()
+        pod.start()
+    all_ready()
+    back_up()
     wait_for(lambda: client("member", "list").count("voter") == 3, "all vote", 60)
 
 
@@ -256,9 +251,27 @@ pods += [Pod(i) for i in range(full_set["replicas"])]
 
 
 @rule
-def the_manifest_and_the_jobs_were_generated_from_the_current_chart() -> None:
-    for path in (generate.MANIFEST, generate.JOBS):
+def the_generated_files_are_current() -> None:
+    for path in generate.MANIFESTS:
         assert generate.is_current(path), "%s: run tests/kubernetes/generate.py" % path.name
+    for path, content in generate.copies().items():
+        assert path.read_text() == content, "%s: run tests/kubernetes/generate.py" % path.name
+
+
+@rule
+def applying_or_deleting_the_manifest_restarts_no_server_and_touches_no_data() -> None:
+    same(full_set["updateStrategy"]["type"], "OnDelete", "the update strategy")
+    same(objects["PodDisruptionBudget/tidelock"]["spec"]["maxUnavailable"], 1, "evictions at once")
+    same(set(full_set["persistentVolumeClaimRetentionPolicy"].values()), {"Retain"}, "the claims")
+    same([name for name in objects if name.startswith(("PersistentVolumeClaim/", "Job/"))], [])
+
+
+@rule
+def each_server_needs_its_own_node() -> None:
+    repelled = pod_spec["affinity"]["podAntiAffinity"]
+    term, = repelled["requiredDuringSchedulingIgnoredDuringExecution"]
+    same((term["topologyKey"], term["labelSelector"]["matchLabels"]),
+         ("kubernetes.io/hostname", full_set["template"]["metadata"]["labels"]))
 
 
 @rule
@@ -272,7 +285,8 @@ def its_parts_fit_together() -> None:
         if thing["kind"] == "Service":
             same([ports[p["targetPort"]] for p in thing["spec"]["ports"]],
                  [p["port"] for p in thing["spec"]["ports"]], "ports of " + name)
-    for job in [objects["CronJob/tidelock-backup"]["spec"]["jobTemplate"], *jobs.values()]:
+    for job in [objects["CronJob/tidelock-backup"]["spec"]["jobTemplate"],
+                *map(recovery_job, objects["ConfigMap/tidelock-recovery"]["data"])]:
         assert job["spec"]["template"]["metadata"]["labels"] != labels, "a Job is in the Services"
     volumes = {v["name"] for v in pod_spec["volumes"]} | {
         c["metadata"]["name"] for c in full_set["volumeClaimTemplates"]}
@@ -291,6 +305,7 @@ def the_pods_found_a_cluster_once_all_are_there() -> None:
     pods[1].start()
     pods[2].start()
     all_ready()
+    same(pods[0].answers_over_ipv6(), True, "it listens on IPv6 too")
     follow_readme("Create users")
     follow_readme("Replace the CA")  # which lists the certificates of all pods
     client("create", "/kept", "x")
@@ -351,11 +366,8 @@ def lock_token() -> int:
 
 
 @rule
-def a_restore_of_a_missing_backup_changes_nothing() -> None:
-    same(upgrade("restore.backup=FILE", "missing")[0], False, "the Job succeeds")
-    same([name for name in os.listdir(pods[0].volume) if "aside" in name], [], "moved data")
-    upgrade()
-    all_ready()
+def a_missing_backup_fails_its_verification() -> None:
+    same(run_job(recovery_job("verify", backup="missing")["spec"])[0], False, "the Job succeeds")
 
 
 @rule
@@ -365,7 +377,8 @@ def a_scheduled_backup_is_restored() -> None:
     wait_for(doctor_accepts_the_backups, "the backup counts as scheduled")
     client("set", "/kept", "mistake")
     token = lock_token()
-    follow_procedure("Restore a backup", name)
+    same(run_job(recovery_job("verify", backup=name)["spec"])[0], True, "the backup is valid")
+    rebuild("restore", 0, name)
     same(client("get", "/kept").strip(), "good", "the restored value")
     assert lock_token() > token
 
@@ -379,7 +392,7 @@ def one_survivor_recovers_the_cluster() -> None:
         env=pod_env, capture_output=True, check=False).stdout.strip() == b"latest", "it caught up")
     for pod in pods[0], pods[2]:
         pod.end(signal.SIGKILL)
-    follow_procedure("Lost quorum")
+    rebuild("recover", 1)
     same(client("get", "/kept").strip(), "latest", "the recovered value")
     assert lock_token() > token
 

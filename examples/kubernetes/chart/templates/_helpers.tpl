@@ -1,85 +1,86 @@
-{{/* "restore" or "recover" while that procedure keeps the servers stopped; otherwise empty. */}}
-{{- define "tidelock.procedure" -}}
-{{- $recovers := ne (toString .Values.recover.pod) "" -}}
-{{- if and .Values.restore.backup $recovers -}}
-{{- fail "set either restore.backup or recover.pod, not both" -}}
-{{- else if .Values.restore.backup -}}
-restore
-{{- else if .Values.restore.toTime -}}
-{{- fail "restore.toTime also needs restore.backup: a backup from before that time" -}}
-{{- else if $recovers -}}
-recover
-{{- end -}}
-{{- end -}}
+{{/* With --reuse-values, Helm omits the defaults of values that an earlier chart lacked, so the
+     templates must accept that those values are absent. */}}
 
-{{- define "tidelock.config" -}}
-{{- $name := .Release.Name -}}
-{{- $members := list -}}
-{{- range until (int .Values.replicas) -}}
-{{- $members = append $members (printf "%d=%s-%d.%s-peers:7401" (add1 .) $name . $name) -}}
-{{- end -}}
-cluster = {{ .Values.cluster }}
-data    = /var/lib/tidelock
-client  = 0.0.0.0:7400
-peer    = 0.0.0.0:7401
-admin   = 0.0.0.0:7402
-tls     = /etc/tidelock/tls/server.pem
-access  = closed
-
-# The pod {{ $name }}-0 is server 1. A pod with an empty volume joins the cluster if it exists.
-members = {{ join ", " $members }}
-bootstrap = auto
-{{- if .Values.backup.archive }}
-{{- if ne .Values.backup.accessMode "ReadWriteMany" }}
-{{- fail "backup.archive needs backup.accessMode: ReadWriteMany, because all servers mount the volume" }}
-{{- end }}
-archive = /var/lib/tidelock-backup/archive
-{{- end }}
-{{- range $key, $value := .Values.settings }}
-{{- if has (lower $key) (list "cluster" "data" "client" "peer" "admin" "tls" "access" "members" "bootstrap" "id" "join" "archive") }}
-{{- fail (printf "settings.%s is managed by the chart: remove it" $key) }}
-{{- end }}
-{{ $key }} = {{ if kindIs "float64" $value }}{{ int64 $value }}{{ else }}{{ $value }}{{ end }}
+{{/* The metadata of a pod. Takes the root, the label `app` and default annotations. */}}
+{{- define "tidelock.podMetadata" -}}
+{{- $values := (index . 0).Values -}}
+{{- $labels := dict "app" (index . 1) -}}
+{{- if $values.shareNodes }}{{ $_ := set $labels "tidelock/shares-node" "true" }}{{ end -}}
+labels: {{ merge $labels ($values.podLabels | default dict) | toJson }}
+{{- with merge (dict) ($values.podAnnotations | default dict) (index . 2) }}
+annotations: {{ toJson . }}
 {{- end }}
 {{- end -}}
 
 {{/* The fields that all pods share. */}}
 {{- define "tidelock.pod" -}}
+{{- $user := .Values.podSecurityContext | default (dict "runAsUser" 999 "runAsGroup" 999 "fsGroup" 999) -}}
+{{- $defaults := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 999
-  runAsGroup: 999
-  fsGroup: 999
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
-{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+securityContext: {{ mergeOverwrite $defaults $user | toJson }}
+{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{ toJson . }}
 {{- end }}
 {{- end }}
 {{- end -}}
 
+{{/* The user's affinity, and the rule that gives each server its own node. The rule of a running pod
+     also keeps new pods away, so it exempts those that were created with shareNodes. */}}
+{{- define "tidelock.serverAffinity" -}}
+{{- $affinity := deepCopy (.Values.affinity | default dict) -}}
+{{- if not .Values.shareNodes -}}
+{{- $key := "requiredDuringSchedulingIgnoredDuringExecution" -}}
+{{- $anti := $affinity.podAntiAffinity | default dict -}}
+{{- $exempt := dict "key" "tidelock/shares-node" "operator" "DoesNotExist" -}}
+{{- $selector := dict "matchLabels" (dict "app" .Release.Name) "matchExpressions" (list $exempt) -}}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector -}}
+{{- $_ := set $affinity "podAntiAffinity" (set $anti $key (append (get $anti $key | default list) $term)) -}}
+{{- end -}}
+{{- toJson $affinity -}}
+{{- end -}}
+
+{{/* The start of a Job's pod template, up to its containers. Takes the root and the label `app`. */}}
+{{- define "tidelock.jobPod" -}}
+{{- $root := index . 0 -}}
+metadata:
+  {{- include "tidelock.podMetadata" (append . dict) | nindent 2 }}
+spec:
+  {{- include "tidelock.pod" $root | nindent 2 }}
+  {{- with ($root.Values.affinity).nodeAffinity }}
+  affinity: { nodeAffinity: {{ toJson . }} }
+  {{- end }}
+  restartPolicy: Never
+{{- end -}}
+
 {{/* The fields that all containers share. */}}
 {{- define "tidelock.container" -}}
+{{- $defaults := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
 image: {{ required "set `image` to the release's image in your registry" .Values.image }}
+{{- with .Values.imagePullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
 resources: {{ toJson .Values.resources }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
+securityContext: {{ mergeOverwrite $defaults (.Values.securityContext | default dict) | toJson }}
 {{- end -}}
 
 {{- define "tidelock.serverMounts" -}}
 - { name: data, mountPath: /var/lib/tidelock }
 - { name: configuration, mountPath: /etc/tidelock/tidelockd.conf, subPath: tidelockd.conf }
 - { name: tls, mountPath: /etc/tidelock/tls, readOnly: true }
+{{- range .Values.extraVolumeMounts }}
+- {{ toJson . }}
+{{- end }}
 {{- end -}}
 
-{{- define "tidelock.configVolume" -}}
+{{- define "tidelock.serverVolumes" -}}
 - name: configuration
   configMap: { name: {{ .Release.Name }} }
+{{ include "tidelock.tlsVolume" . }}
+{{- range .Values.extraVolumes }}
+- {{ toJson . }}
+{{- end }}
 {{- end -}}
 
 {{- define "tidelock.tlsVolume" -}}
@@ -90,4 +91,42 @@ securityContext:
 {{- define "tidelock.backupVolume" -}}
 - name: backup
   persistentVolumeClaim: { claimName: {{ .Values.backup.existingClaim | default (print .Release.Name "-backup") }} }
+{{- end -}}
+
+{{/* The pod template that saves a backup. */}}
+{{- define "tidelock.backupPod" -}}
+{{- $name := .Release.Name -}}
+{{- $servers := list -}}
+{{- range until (int .Values.replicas) -}}
+{{- $servers = append $servers (printf "%s-%d.%s-peers:7400" $name . $name) -}}
+{{- end -}}
+{{ include "tidelock.jobPod" (list . (print $name "-backup")) }}
+  initContainers:
+    - name: save
+      {{- include "tidelock.container" . | nindent 6 }}
+      command: [tidelock, backup, save]
+      args:
+        - --dir=/var/lib/tidelock-backup
+        - --keep={{ .Values.backup.keep }}
+        - --every={{ .Values.backup.every }}
+        {{- if .Values.backup.archive }}
+        - --archive=/var/lib/tidelock-backup/archive
+        {{- end }}
+      env:
+        - { name: TIDELOCK_SERVERS, value: {{ join "," $servers | quote }} }
+        # With the servers' certificate, backups work before any user exists.
+        - { name: TIDELOCK_TLS, value: /etc/tidelock/tls/server.pem }
+      volumeMounts:
+        - { name: backup, mountPath: /var/lib/tidelock-backup }
+        - { name: tls, mountPath: /etc/tidelock/tls, readOnly: true }
+  # The image has no shell, so this log is where you look up the files.
+  containers:
+    - name: list
+      {{- include "tidelock.container" . | nindent 6 }}
+      command: [tidelock, backup, list, /var/lib/tidelock-backup]
+      volumeMounts:
+        - { name: backup, mountPath: /var/lib/tidelock-backup }
+  volumes:
+    {{- include "tidelock.backupVolume" . | nindent 4 }}
+    {{- include "tidelock.tlsVolume" . | nindent 4 }}
 {{- end -}}
