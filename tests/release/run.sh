@@ -8,7 +8,6 @@ sh .ci/packages build test ci package arm64
 
 export TIDELOCK_RELEASE="$work/release"
 env -u TIDELOCK_BUILD python3 -B cli/packaging/release/build.py "$TIDELOCK_RELEASE" --work "$work"
-(cd "$TIDELOCK_RELEASE" && sha256sum --quiet --check SHA256SUMS)
 
 export TIDELOCK_BUILD="$work/debian/build"
 tests/lib/exec.sh tests/cluster/operations/self_contained.py

@@ -21,6 +21,7 @@ from archives import (DATE, HERE, SOURCE, VERSION, below, execute, gzipped, read
                       tar)
 from components import Component, lgpl_sources
 from pack import DEBIAN_NAMES, Packer, Target, installed_files
+from verify import verify
 
 NAME = f"tidelock-{VERSION}"
 COMPRESSION = 6
@@ -83,10 +84,12 @@ def client_packages(work: Path, output: Path) -> None:
     execute("npm", "pack", "--pack-destination", output, cwd=copy)
     java = copy / "clients/java"
     execute("mvn", "-B", "-q", "-Dmaven.test.skip", f"-Dproject.build.outputTimestamp={DATE}",
-            "package", cwd=java)
-    for jar in (java / "target").glob("*.jar"):
+            "package", cwd=java / "adapters")  # which also builds the client
+    for jar in java.glob("**/target/*.jar"):
         shutil.copy(jar, output)
     shutil.copy(java / "pom.xml", output / f"{NAME}.pom")
+    for pom in [java / "adapters/pom.xml", *java.glob("adapters/*/pom.xml")]:
+        shutil.copy(pom, output / f"tidelock-{pom.parent.name}-{VERSION}.pom")
     module = {**read_tree(copy / "clients/go"), "LICENSE": read_file(SOURCE / "LICENSE")}
     (output / f"{NAME}-go.tar.gz").write_bytes(
         gzipped(tar(below(f"{NAME}-go", module)), COMPRESSION))
@@ -136,6 +139,9 @@ def main() -> None:
         step("fetching the sources of the LGPL libraries")
         source_archive(libraries, work, staged)
     checksums(staged)
+    step("verifying the release")
+    if not verify(staged):
+        sys.exit(f"the release is faulty: its files are in {staged}")
     shutil.copytree(staged, options.output, dirs_exist_ok=True)
     print(options.output)
 

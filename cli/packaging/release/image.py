@@ -16,6 +16,7 @@ SYSTEM = {
     "etc/group": Entry(b"root:x:0:\ntidelock:x:%d:\n" % USER),
     "etc/tidelock/": Entry(mode=0o755),
     "tmp/": Entry(mode=0o1777),
+    "var/tmp/": Entry(mode=0o1777),
     "var/lib/tidelock/": Entry(mode=0o700, owner=USER),
 }
 CONFIG = {
@@ -57,7 +58,9 @@ def image(programs: Files, notices: Files, architecture: str) -> bytes:
     manifest = add_blob(files, "manifest.v1+json", encoded({
         "schemaVersion": 2, "mediaType": MEDIA + "manifest.v1+json", "config": config,
         "layers": [layer]}))
-    names = {"org.opencontainers.image.ref.name": TAG}
+    # containerd stores the name as it is, but Docker and the kubelet look up the qualified one.
+    names = {"org.opencontainers.image.ref.name": TAG,
+             "io.containerd.image.name": "docker.io/library/" + TAG}
     files["index.json"] = Entry(encoded({
         "schemaVersion": 2, "mediaType": MEDIA + "index.v1+json",
         "manifests": [{**manifest, "platform": platform, "annotations": names}]}))

@@ -79,10 +79,12 @@ def wheel(programs: Files, notices: Files, tags: List[str], level: int) -> bytes
 
 
 def npm_package(programs: Files, notices: Files, cpu: str) -> Files:
+    """It names no `os` or `cpu`, because npm would then fail on a colleague's other platform."""
     manifest = {"name": f"tidelock-server-linux-{cpu}", "version": VERSION, "description": SUMMARY,
-                "license": "SEE LICENSE IN COMPONENTS.txt", "os": ["linux"], "cpu": [cpu],
-                "bin": {name: f"bin/{name}" for name in programs}, "preferUnplugged": True}
-    return below("package", {**below("bin", programs), **notices,
+                "license": "SEE LICENSE IN COMPONENTS.txt", "preferUnplugged": True,
+                "bin": {name: f"launch/{name}" for name in programs}}
+    launchers = {name: Entry((HERE / "npm_launcher.sh").read_bytes(), 0o755) for name in programs}
+    return below("package", {**below("bin", programs), **below("launch", launchers), **notices,
                              "package.json": Entry(json.dumps(manifest, indent=2).encode())})
 
 

@@ -42,7 +42,7 @@ def a_git_url_can_be_installed():
         space.run("git", *command.split(), cwd=space.checkout)
     python = space.virtualenv("from-git")
     space.run(python, "-m", "pip", "install",
-              f"git+file://{space.checkout}#subdirectory=clients/python")
+              f"tidelock @ git+file://localhost{space.checkout}#subdirectory=clients/python")
     shutil.rmtree(space.checkout)
     space.run(python, "-m", "pytest", "-q", space.write("test_user.py", USER_TEST))
 

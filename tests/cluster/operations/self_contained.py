@@ -89,12 +89,28 @@ def the_image_runs_a_secured_cluster_as_its_user():
         return path, data
 
     with open(layout + "/index.json", encoding="utf-8") as file:
-        manifest = json.loads(blob(json.load(file)["manifests"][0])[1])
+        entry, = json.load(file)["manifests"]
+    same(entry["annotations"]["io.containerd.image.name"],
+         "docker.io/library/" + entry["annotations"]["org.opencontainers.image.ref.name"])
+    manifest = json.loads(blob(entry)[1])
     config = json.loads(blob(manifest["config"])[1])["config"]
     layer, = manifest["layers"]
     volume, = config["Volumes"]
-    survives_leader_kill(Root(unpack(blob(layer)[0]), os.path.dirname(config["Entrypoint"][0]),
-                              volume, config["User"]))
+    root = unpack(blob(layer)[0])
+    same(os.stat(root + "/var/tmp").st_mode & 0o7777, 0o1777, "the mode of the spool directory")
+    survives_leader_kill(Root(root, os.path.dirname(config["Entrypoint"][0]), volume,
+                              config["User"]))
+
+
+@rule
+def the_npm_package_installs_beside_that_of_another_platform():
+    project, own = make_folder(), release_file("tidelock-server-*-linux-@.tgz")
+    other = unpack(own, "--exclude=package/bin")
+    subprocess.run(["sed", "-i", "-E", r's/(x64|arm64)"/armv6"/', "package/package.json"],
+                   cwd=other, check=True)
+    subprocess.run(["sh", "-ec", """tar czf other.tgz -C "$1" package; echo {} >package.json
+        npm install -D --offline --no-audit --silent --cache cache ./other.tgz "$0"
+        node_modules/.bin/tidelockd --version >/dev/null""", own, other], cwd=project, check=True)
 
 
 @rule
