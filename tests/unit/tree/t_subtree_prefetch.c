@@ -249,7 +249,8 @@ static void acls_count_like_data_also_if_they_are_set_after_the_prefetch(void)
     prefetch();
     set_large_acls(NODES);
     IS(tx_delete_tree(&t, big, false, &deleted), ERR_TOO_LARGE);
-    OK(work < NODES); /* the outdated list was not read to its end */
+    /* Each node counts three times. Reading the outdated list to its end would add NODES. */
+    OK(work < 3 * NODES);
     drop();
     IS(tx_delete_tree(&t, big, false, &deleted), ERR_PENDING);
     drop();
