@@ -16,8 +16,9 @@
  * SNAPSHOTS  A watch may ask for the existing nodes, which come in pages. Meanwhile it hears of changes
  * to the nodes that it has got, and of no others, so no old state is kept for it.
  *
- * LAGGING  Watches end with io.lagged if the log has lost their events, if io.events rejects them, or
- * if they exceed WATCH_OWNER_STEPS_MAX. A watch that still resumes ends with ERR_LAGGED instead.
+ * LAGGING  Watches end with io.lagged if the log has lost their events, if io.events rejects them, if
+ * they exceed WATCH_OWNER_STEPS_MAX, or in feed_give_up(). A watch that still resumes ends with
+ * ERR_LAGGED instead.
  *
  * The caller calls feed_txn() and feed_applied() for every slot in order. It decides when the other work
  * runs, and runs none within a slot. Pure.
@@ -164,6 +165,11 @@ void feed_defer(struct feed *f, uint64_t owner);
 uint64_t feed_position(const struct feed *f, uint64_t owner);
 /* Serves an owner that is behind, while it has room and there is time. */
 void feed_catch_up(struct feed *f, uint64_t owner);
+/* The number of transactions by which the owner is behind, or its slowest replay. */
+uint64_t feed_backlog(const struct feed *f, uint64_t owner);
+/* Ends the watches that are behind or resume, as feed_review() does. The next feed_catch_up() then
+ * needs no room. */
+void feed_give_up(struct feed *f, uint64_t owner);
 
 /* The next three functions are for owners that are not behind. */
 void feed_resume_replays(struct feed *f, uint64_t owner);

@@ -102,3 +102,29 @@ void feed_catch_up(struct feed *f, uint64_t owner)
     }
     end_catch_up(f, l);
 }
+
+uint64_t feed_backlog(const struct feed *f, uint64_t owner)
+{
+    const struct loader *l = loader_find(f, owner);
+
+    if (l == NULL) return 0;
+    uint64_t oldest = l->is_behind ? l->position : f->zxid;
+
+    LIST_EACH(at, &l->replays)
+    {
+        const struct replay *r = CONTAINER_OF(at, struct replay, of_loader);
+
+        if (r->passed < oldest) oldest = r->passed;
+    }
+    return oldest < f->zxid ? f->zxid - oldest : 0;
+}
+
+static bool is_current(void *ctx, const struct watch_spec *spec)
+{
+    return has_missed_nothing(ctx, spec) && (spec->run == NULL || spec->run->live);
+}
+
+void feed_give_up(struct feed *f, uint64_t owner)
+{
+    feed_review(f, owner, f->zxid, is_current, NULL);
+}

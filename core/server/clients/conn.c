@@ -53,6 +53,12 @@ void conn_doom(struct conn *c)
     conn_wake(c);
 }
 
+void conn_reset(struct conn *c)
+{
+    out_discard_at_close(&c->out);
+    conn_doom(c);
+}
+
 void conn_end(struct conn *c)
 {
     c->ending = true;

@@ -14,6 +14,7 @@ void conn_shut_down_if_flushed(struct conn *c); /* to be called after each flush
 void conn_send_close_reason(struct conn *c, const char *why);
 
 void conn_doom(struct conn *c);
+void conn_reset(struct conn *c); /* dooms it, and discards its output in the kernel too */
 /* It hears what it was told so far, and then its end: the answer of wires that have no
  * other one for a failure. Safe anywhere. */
 void conn_end(struct conn *c);

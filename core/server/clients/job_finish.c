@@ -5,6 +5,7 @@
 #include "core/server/clients/early_error.h"
 #include "core/server/clients/replies.h"
 #include "core/server/clients/slow_log.h"
+#include "core/server/clients/slow_watchers.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/address.h"
 #include "core/server/net/counters.h"
@@ -80,6 +81,7 @@ void job_end(struct job *j)
     const uint64_t last = j->number - is_silent;
 
     count_answer(j);
+    slow_watcher_note_response(j);
     if (j->code == ERR_QUARANTINED) log_quarantined(c);
     if (j->ends && (c->last == 0 || last < c->last)) c->last = last;
     if (!c->wire->in_order || is_silent) {

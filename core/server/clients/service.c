@@ -216,8 +216,8 @@ static enum step_result sweep_step(struct work_source *source)
         if (work >= CLOCK_EVERY_BYTES) return STEP_MORE;
         s->sweep_next = c->member.next;
         if (!c->closing) conn_sweep(c, now_ms);
-        if (!c->closing) watches_sweep(c, now_ms);
         if (c->wire->sweep != NULL && conn_hears(c)) c->wire->sweep(c);
+        if (!c->closing) watches_sweep(c, now_ms); /* after the renewal: it may end the connection */
     }
     return STEP_DONE;
 }

@@ -117,6 +117,15 @@ struct meter {
     uint32_t began_cpu_ms;
 };
 
+/* --- owned by slow_watchers.h --- */
+
+struct slow_watcher {
+    uint32_t sweeps;        /* that found its socket full, since it last had no backlog */
+    uint64_t backlog;       /* feed_backlog() when the current period began */
+    uint64_t awaited_zxid;  /* its last held response waits for the events up to here */
+    uint64_t given_up_zxid; /* of the last `lagged` that it got for being too slow */
+};
+
 /* --- owned by slow_log.h --- */
 
 enum {
@@ -255,6 +264,7 @@ struct conn {
     };
     struct out out;
     struct held_output held;
+    struct slow_watcher slow;
     struct tls_accept tls_accept; /* detects TLS and decrypts the input */
     struct buf in;
     uint64_t skips; /* bytes of future input to discard */

@@ -14,6 +14,7 @@
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/replies.h"
+#include "core/server/clients/slow_watchers.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/visible_events.h"
 #include "core/state/state.h"
@@ -214,7 +215,8 @@ static bool on_hides(uint64_t owner, struct bytes path)
 }
 
 /* A protocol without this notification ends the connection. Its client restores its watches from the
- * last zxid that it has seen, so it must not see the held responses. */
+ * last zxid that it has seen, so it must not see the held responses. A slow client would lose its
+ * session before it has read up to an orderly end. */
 static void on_lagged(void *ctx, uint64_t owner, uint64_t zxid, const uint64_t *ids,
                       size_t count)
 {
@@ -226,6 +228,7 @@ static void on_lagged(void *ctx, uint64_t owner, uint64_t zxid, const uint64_t *
     c->wire->lagged(c, zxid, ids, count);
     c->is_notifying = false;
     if (c->ending) held_output_clear(&c->held);
+    if (c->ending && c->slow.sweeps > 0) conn_reset(c);
 }
 
 /* --- snapshots --- */
@@ -339,6 +342,7 @@ static void catch_up(struct conn *c)
 
     held_output_release(&c->held, position, &c->out);
     c->is_behind = position != UINT64_MAX;
+    if (feed_backlog(feed, owner_of(c)) == 0) c->slow.sweeps = 0;
 }
 
 enum step_result watches_step(struct conn *c)
@@ -519,6 +523,7 @@ static int arm(struct job *j, const struct watch_args *a)
     if (a->resumes && conn_acl_changed_since(j->conn, a->since)) return ERR_LAGGED;
     /* The log tells nobody what stood there before they were let in. */
     if (a->resumes && a->since < conn_permissions_since(j->conn)) return ERR_LAGGED;
+    if (a->resumes && !slow_watcher_may_resume(j->conn, a->since)) return ERR_LAGGED;
     watches_note_rules(j->conn);
     return feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 }
@@ -631,7 +636,7 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
     struct service *s = c->service;
 
     if (out_queued(&c->out) == 0) set_sends_pages(c, false); /* it may have been cancelled */
-    if (needs_review(c) && watches_count(c) > 0) watches_schedule(c);
+    if (slow_watcher_sweep(c) || (needs_review(c) && watches_count(c) > 0)) watches_schedule(c);
     if (now_ms - c->progress_ms < WATCH_PROGRESS_MS || c->is_behind || needs_review(c)) return;
     if (c->wire->progress == NULL || !conn_hears(c) ||
         feed_count_of(&s->feed, owner_of(c)) == 0)

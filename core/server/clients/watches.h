@@ -4,7 +4,8 @@
  * Events go into a connection's output when their transaction is applied, for STAGE_US of an iteration.
  * A connection falls behind if that time is over, if its events would take more than a slice, if it has
  * too much unread output, or if its permissions have changed. watches_step() then serves it in its turn.
- * Meanwhile its reads wait, and its other output is held back (held_output.h). */
+ * Meanwhile its reads wait, and its other output is held back (held_output.h), within the limit of
+ * slow_watchers.h. */
 #ifndef CORE_SERVER_CLIENTS_WATCHES_H
 #define CORE_SERVER_CLIENTS_WATCHES_H
 

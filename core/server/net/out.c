@@ -67,6 +67,16 @@ void out_limit_unsent(struct out *o, int bytes)
     (void) setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
 
+void out_discard_at_close(struct out *o)
+{
+    const struct linger at_once = { .l_onoff = 1, .l_linger = 0 };
+    uv_os_fd_t fd;
+
+    if (o->stream->type != UV_TCP || uv_fileno((uv_handle_t *) o->stream, &fd) != 0) return;
+    /* After a failure, the kernel resets the connection at the client's next message. */
+    (void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+}
+
 void out_release_buffers(struct out *o)
 {
     if (o->pending.len == 0) buf_fini(&o->pending);

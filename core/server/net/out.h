@@ -57,6 +57,8 @@ size_t out_unflushed(const struct out *o); /* the part that a flush has still to
 size_t out_unacknowledged(const struct out *o);
 /* Limits the bytes that wait in the kernel, but not the bytes in flight. 0: no limit. */
 void out_limit_unsent(struct out *o, int bytes);
+/* Closing the socket will reset the connection, so that the other side notices it at once. */
+void out_discard_at_close(struct out *o);
 /* Frees the buffers that are empty. */
 void out_release_buffers(struct out *o);
 /* Forgets what is not yet under way: for a reader too slow to be worth it. */

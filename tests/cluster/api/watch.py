@@ -261,6 +261,23 @@ def a_reader_that_pauses_gets_every_event_before_its_next_response():
 
 
 @rule
+def a_reader_that_keeps_losing_ground_gets_lagged_and_its_write_runs():
+    top, lock = fresh(), fresh()
+    with Watcher(cluster.addresses[0]) as w, Connection(cluster.addresses[0]) as c:
+        w.call("watch", top, 1, value=True)
+        made = [c.call("set", top, b"x" * 100000)["zxid"] for _ in range(150)]
+        w.send("stat", top)
+        release = w.send("set", lock, b"released")
+        while c.call("get", lock)["data"] != b"released":
+            made.append(c.call("set", top, b"")["zxid"])
+            time.sleep(0.1)
+        w.answer(release)
+        [(since, watches)] = w.lagged
+        same(([z for z, _ in w.events], watches), ([z for z in made if z <= since], [1]))
+        same(refusal(w, "watch", top, 1, since=since), "lagged", "resuming")
+
+
+@rule
 def what_happened_before_all_servers_restarted_is_told():
     top, process = fresh(), None
     with Connection(cluster.addresses[0]) as c:

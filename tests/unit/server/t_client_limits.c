@@ -1,6 +1,7 @@
 /* t_client_limits.c -- how clients share a server's time, whatever their protocol. */
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/msgpack/protocol.h"
+#include "core/server/clients/slow_watchers.h"
 #include "core/server/clients/watches.h"
 #include "tests/lib/server/line_crowd.h"
 
@@ -227,6 +228,111 @@ static void a_connection_that_has_lost_events_gets_no_later_response(void)
     end();
 }
 
+static void tell_lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t count)
+{
+    (void) zxid, (void) ids, (void) count;
+    buf_put_text(conn_out(c), "lagged\n");
+}
+
+/* Runs the sweeps of two periods at once. Before each, `other` may write. */
+static void sweep_while(struct conn *c, const char *writes)
+{
+    for (int i = 0; i < 2 * SLOW_WATCHER_SWEEPS; i++) {
+        if (writes != NULL) say(&other, writes);
+        scene_run(world, 30);
+        if (c->service->feed.behind_count == 0) return; /* `c` may be gone */
+        watches_sweep(c, uv_now(c->service->loop));
+    }
+}
+
+/* `one` is behind and then sends the requests. Its protocol reports `lagged` in a line. */
+static struct conn *begin_behind(const char *requests)
+{
+    static struct client_protocol telling;
+    struct conn *c = begin_with_slow_watcher();
+
+    telling = LINE_PROTOCOL;
+    telling.lagged = tell_lagged;
+    c->wire = &telling;
+    open_session(&other, 1);
+    say(&other, "set /a x\n");
+    (void) hear(&other, 1);
+    say(&one, requests);
+    scene_run(world, 50);
+    OK(c->is_behind);
+    return c;
+}
+
+static void a_watcher_that_loses_ground_gets_lagged_and_its_requests_run(void)
+{
+    struct conn *c = begin_behind("get /a\nset /b released\n");
+    const uint64_t position = feed_position(&c->service->feed, (uintptr_t) c);
+
+    sweep_while(c, "set /a x\n");
+    scene_run(world, 50);
+    IS(c->jobs, 0);
+    OK(!slow_watcher_may_resume(c, position) && slow_watcher_may_resume(c, position + 1));
+    STR(after_the_filler(3), "lagged\nvalue x\nok\n");
+    end();
+}
+
+static void a_held_response_counts_as_a_waiting_request(void)
+{
+    sweep_while(begin_behind("set /b y\n"), "set /a x\n");
+    STR(after_the_filler(2), "lagged\nok\n");
+    end();
+}
+
+static void a_watcher_that_loses_no_ground_keeps_its_events(void)
+{
+    sweep_while(begin_behind("get /a\n"), NULL);
+    STR(after_the_filler(2), "changed /a\nvalue x\n");
+    end();
+}
+
+static void a_watcher_whose_requests_do_not_wait_keeps_its_events(void)
+{
+    struct conn *c = begin_behind("");
+
+    slow_watcher_note_response(&(struct job){ .conn = c, .is_heartbeat = true });
+    sweep_while(c, "set /a x\n");
+    STR(after_the_filler(1), "changed /a\n");
+    end();
+}
+
+static void a_watcher_that_waits_for_the_server_keeps_its_events(void)
+{
+    struct conn *c = begin_behind("");
+
+    c->service->out_bytes += SERVICE_OUT_MAX - SERVICE_OUT_AIM / 4;
+    (void) after_the_filler(0);
+    say(&one, "get /a\n");
+    open_session(&crowd[0], 2);
+    for (int i = 0; i < 2 * SLOW_WATCHER_SWEEPS; i++) {
+        say(&crowd[0], "set /a x\n");
+        scene_run(world, 30);
+        OK(c->is_behind && !slow_watcher_sweep(c));
+    }
+    c->service->out_bytes -= SERVICE_OUT_MAX - SERVICE_OUT_AIM / 4;
+    STR(after_the_filler(2), "changed /a\nvalue x\n");
+    hang_up(&crowd[0]);
+    end();
+}
+
+/* It would not read up to an orderly end before its session expires. */
+static void a_slow_watcher_that_cannot_be_told_lagged_is_closed_at_once(void)
+{
+    struct conn *c = begin_behind("get /a\n");
+    const struct service *s = c->service;
+
+    c->wire = &LINE_PROTOCOL;
+    sweep_while(c, "set /a x\n");
+    scene_run(world, 50);
+    IS(s->conns_count, 1);
+    IS(s->feed.behind_count, 0);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -239,5 +345,11 @@ int main(void)
     TEST(a_read_waits_until_the_events_have_caught_up);
     TEST(a_connection_that_ends_while_it_is_behind_gets_its_last_response);
     TEST(a_connection_that_has_lost_events_gets_no_later_response);
+    TEST(a_watcher_that_loses_ground_gets_lagged_and_its_requests_run);
+    TEST(a_held_response_counts_as_a_waiting_request);
+    TEST(a_watcher_that_loses_no_ground_keeps_its_events);
+    TEST(a_watcher_whose_requests_do_not_wait_keeps_its_events);
+    TEST(a_watcher_that_waits_for_the_server_keeps_its_events);
+    TEST(a_slow_watcher_that_cannot_be_told_lagged_is_closed_at_once);
     return tap_done();
 }

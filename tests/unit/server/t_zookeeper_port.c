@@ -203,6 +203,24 @@ static void pings_overtake_a_held_request_and_only_new_input_renews_the_session(
     end();
 }
 
+static void a_watcher_whose_pings_stay_unread_renews_its_session_by_reading(void)
+{
+    begin();
+    own->session = SESSION;
+    c->is_behind = true;
+    c->moved_ms = fake.now_ms;
+    zk_look_after(c);
+    STR(calls(), "renew;");
+    fake.now_ms += 1000; /* it has read nothing since */
+    zk_look_after(c);
+    STR(calls(), "");
+    c->moved_ms = fake.now_ms;
+    c->reading = true; /* it could have sent a ping */
+    zk_look_after(c);
+    STR(calls(), "");
+    end();
+}
+
 /* --- requests and replies --- */
 
 static bool take(int32_t type)
@@ -411,6 +429,7 @@ int main(void)
     TEST(a_read_only_session_needs_data_a_second_without_a_leader_and_its_secret);
     TEST(a_session_that_changes_while_it_is_attached_is_reported_as_expired);
     TEST(a_session_is_renewed_once_after_its_client_spoke);
+    TEST(a_watcher_whose_pings_stay_unread_renews_its_session_by_reading);
     TEST(pings_overtake_a_held_request_and_only_new_input_renews_the_session);
     TEST(a_message_renews_its_session_if_the_sweep_is_late);
     TEST(a_request_needs_a_job_and_must_not_be_quarantined);

@@ -226,6 +226,31 @@ static void a_review_claims_no_event_that_the_owner_has_yet_to_get(void)
     end();
 }
 
+static void giving_up_ends_only_the_watches_with_a_backlog(void)
+{
+    begin();
+    set("/c");
+    IS(arm(1, 1, "/a"), 0);
+    IS(arm(1, 2, "/b"), 0);
+    IS(feed_backlog(&feed, 1), 0);
+    slow = true;
+    set("/c");
+    set("/a");
+    IS(arm_since(2, 3, "/a", 1), FEED_LATER);
+    IS(feed_backlog(&feed, 1), 1);
+    IS(feed_backlog(&feed, 2), 2);
+    feed_give_up(&feed, 1);
+    feed_give_up(&feed, 2);
+    STR(told(), "1 lagged 2: 1; ");
+    feed_catch_up(&feed, 1);
+    OK(!is_behind(1));
+    slow = false;
+    run();
+    OK(feed_armed(&feed, 1, 2) && !feed_armed(&feed, 2, 3));
+    IS(feed_backlog(&feed, 2), 0);
+    end();
+}
+
 static void an_id_stands_once_and_a_bad_path_not_at_all(void)
 {
     begin();
@@ -387,6 +412,7 @@ int main(void)
     TEST(only_the_watches_whose_events_the_log_has_lost_lag);
     TEST(a_review_claims_no_event_that_the_owner_has_yet_to_get);
     TEST(a_review_fails_a_watch_that_catches_up_and_reports_a_live_one);
+    TEST(giving_up_ends_only_the_watches_with_a_backlog);
     TEST(an_id_stands_once_and_a_bad_path_not_at_all);
     TEST(what_is_forgotten_is_told_nothing_and_ends_no_tag);
     TEST(every_client_hears_of_every_change_once_in_a_storm);

@@ -291,6 +291,13 @@ static void look_behind_held_request(struct conn *c)
     own->held_len = c->in.len;
 }
 
+/* Requests that wait for events can fill the connection's limits, and its pings then stay unread. The
+ * client shows that it is alive by reading its events. */
+static bool is_catching_up_unheard(const struct conn *c)
+{
+    return c->is_behind && !c->reading && c->moved_ms == uv_now(c->service->loop);
+}
+
 /* Does not wait for the result of a renewal. If the session has expired, a later call finds
  * it missing from the applied state and closes the connection. */
 void zk_look_after(struct conn *c)
@@ -302,6 +309,7 @@ void zk_look_after(struct conn *c)
     if (own->session == 0) return;
     own->looked_ms = uv_now(c->service->loop);
     if (c->is_held) look_behind_held_request(c);
+    own->spoke |= is_catching_up_unheard(c);
     if (own->read_only) {
         zk_read_only_sweep(c);
     } else if (zk_is_leaderless(c->service)) {
