@@ -24,14 +24,14 @@ uint64_t feed_position(const struct feed *f, uint64_t owner)
     return l != NULL && l->is_behind ? l->position : UINT64_MAX;
 }
 
-struct catch_up {
+struct late_delivery {
     struct feed *f;
     bool lacks_room;
 };
 
 static bool defers(void *ctx, uint64_t owner, uint64_t steps, size_t bytes)
 {
-    struct catch_up *c = ctx;
+    struct late_delivery *c = ctx;
 
     (void) steps;
     c->lacks_room = !c->f->io.has_room(c->f->io.ctx, owner, bytes);
@@ -41,13 +41,13 @@ static bool defers(void *ctx, uint64_t owner, uint64_t steps, size_t bytes)
 static void deliver(void *ctx, uint64_t owner, uint64_t zxid, const struct changes *changes,
                     const struct watch_firing *firings, size_t count)
 {
-    feed_deliver(((struct catch_up *) ctx)->f, owner, zxid, changes, firings, count);
+    feed_deliver(((struct late_delivery *) ctx)->f, owner, zxid, changes, firings, count);
 }
 
 /* Fires the transaction after the owner's position. Returns its steps, or 0 if there was no room. */
 static uint64_t fire_next(struct feed *f, struct loader *l)
 {
-    struct catch_up c = { .f = f };
+    struct late_delivery c = { .f = f };
     const struct watch_delivery d = { .audience = WATCH_FIRE_OWNER,
                                       .owner = l->owner,
                                       .changes = &f->changes,

@@ -4,7 +4,7 @@
 
 #include "core/tree/acl_access.h"
 
-struct entry {
+struct event_acl_entry {
     uint64_t zxid;
     uint32_t event;
     uint32_t acl_at, acl_len;
@@ -21,23 +21,23 @@ static struct bytes present_acl(const struct service *s, const struct event *e)
     return (struct bytes){ 0 };
 }
 
-static struct bytes acl_of(const struct event_acl_generation *g, const struct entry *e)
+static struct bytes acl_of(const struct event_acl_generation *g, const struct event_acl_entry *e)
 {
     return bytes_of(g->acls.ptr + e->acl_at, e->acl_len);
 }
 
 static int compare_entries(const void *first, const void *second)
 {
-    const struct entry *a = first, *b = second;
+    const struct event_acl_entry *a = first, *b = second;
 
     if (a->zxid != b->zxid) return a->zxid < b->zxid ? -1 : 1;
     return (a->event > b->event) - (a->event < b->event);
 }
 
-static struct bytes kept_acl(const struct event_acl_generation *g, const struct entry *key)
+static struct bytes kept_acl(const struct event_acl_generation *g, const struct event_acl_entry *key)
 {
     const size_t count = g->entries.len / sizeof *key;
-    const struct entry *found =
+    const struct event_acl_entry *found =
         count == 0 ? NULL
                    : bsearch(key, g->entries.ptr, count, sizeof *key, compare_entries);
 
@@ -49,7 +49,7 @@ struct bytes event_acl(const struct service *s, const struct event *e, uint64_t 
 {
     if (zxid > driver_tally(s->driver)->private_zxid) return (struct bytes){ 0 };
     if (s->feed.audience == WATCH_FIRE_LIVE) return present_acl(s, e);
-    const struct entry key = { .zxid = zxid,
+    const struct event_acl_entry key = { .zxid = zxid,
                                .event = (uint32_t) (e - changes_at(&s->feed.changes, 0)) };
     const struct bytes acl = kept_acl(&s->event_acls.newer, &key);
 
@@ -78,7 +78,7 @@ static void make_room(struct event_acls *all)
 }
 
 /* Neighboring events mostly have the same ACL, and then share a copy. */
-static void add(struct event_acl_generation *g, struct entry e, struct bytes acl)
+static void add(struct event_acl_generation *g, struct event_acl_entry e, struct bytes acl)
 {
     const bool repeats =
         g->acls.len >= acl.len &&
@@ -105,6 +105,6 @@ void event_acls_keep(struct service *s, uint64_t zxid)
 
         if (acl.len == 0 || !acl_is_private(acl)) continue;
         make_room(all);
-        add(&all->newer, (struct entry){ .zxid = zxid, .event = i }, acl);
+        add(&all->newer, (struct event_acl_entry){ .zxid = zxid, .event = i }, acl);
     }
 }
