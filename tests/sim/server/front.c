@@ -9,6 +9,7 @@
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/service.h"
 #include "core/server/clients/zookeeper/protocol.h"
+#include "core/server/setup/boot_check.h"
 #include "core/state/state.h"
 #include "tests/sim/server/effects.h"
 #include "tests/sim/server/front.h"
@@ -329,6 +330,11 @@ const struct lua_host *driver_host(const struct driver *d)
 {
     (void)d;
     return NULL; /* no client asks for recipe.stats here */
+}
+
+void boot_check_read(struct server_facts *f)
+{
+    (void) f; /* a simulated server has no files */
 }
 
 uint64_t driver_boot(const struct driver *d)
