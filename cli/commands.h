@@ -48,6 +48,8 @@ int command_recipe_rm(const struct options *o);
 int command_tree(const struct options *o);
 int command_status(const struct options *o);
 int command_doctor(const struct options *o);
+int command_locks(const struct options *o);
+int command_top_locks(const struct options *o); /* top --by locks */
 int command_top(const struct options *o);
 int command_why(const struct options *o);
 int command_session_list(const struct options *o);

@@ -184,17 +184,24 @@ static const struct command commands[] = {
     { TOPIC_DIAGNOSTICS, "why", "PATH|slow",
       "show who holds or waits for a lock, or list slow requests",
       "`tidelock why PATH` shows when the node last changed. For a lock, an election or\n"
-      "another built-in recipe, it also lists the holders and the waiting clients. Clients\n"
+      "any other grant, it also lists the holders and the waiting clients. Clients\n"
       "are named program@host:pid by default.\n"
       "\n"
       "`tidelock why slow` lists the slowest requests of the last ten minutes, with likely\n"
       "causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
+    { TOPIC_DIAGNOSTICS, "locks", "[PATH]", "rank locks by waiting time, and show deadlocks",
+      "Lists the locks and other grants at or below PATH, with all holders and waiters. The\n"
+      "column `waited` adds up past and current waits. Totals begin with the leader's term.\n"
+      "You see the paths that you may read or lock. --client takes a session ID, or the\n"
+      "beginning of a client's name.",
+      FLAG_BIT(HOLDER) | FLAG_BIT(LIMIT), 0, 1, false, command_locks },
     { TOPIC_DIAGNOSTICS, "top", "", "show the busiest clients, paths and recipes",
       "Shows each client's activity in the last second. The column `work` is the\n"
       "percentage of time that the server spent on that client's messages and reads. It\n"
       "omits the leader's work on writes, and the time in recipes: see --by recipes.\n"
       "\n"
       "--by watches lists the watching clients first, starting with the most unread output.\n"
+      "--by locks prints the ranking of `tidelock locks` once.\n"
       "--by paths covers the last complete period of ten seconds, and groups paths by their\n"
       "first three components. On a terminal, the display refreshes until interrupted.",
       FLAG_BIT(BY),

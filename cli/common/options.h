@@ -206,7 +206,9 @@
     X(TTL_NODES, "ttl-nodes", "PATTERN=MS,...", TEXT, 0, 0,                                 \
       "create the matching nodes with this TTL")                                            \
     X(BY, "by", "WHAT", TEXT, 0, 0,                                                         \
-      "group by clients, watches, paths or recipes (default clients)")                      \
+      "group by clients, watches, paths, locks or recipes (default clients)")               \
+    X(HOLDER, "client", "NAME|SESSION", TEXT, 0, 0,                                         \
+      "only the locks that this client holds or waits for")                                 \
     X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all manual pages to this directory")                 \
     X(DRY_RUN, "dry-run", NULL, SWITCH, 0, 0, "print the changes without applying them")    \
     X(ADMIN, "admin", NULL, SWITCH, 0, 0, "grant the user all permissions")                 \

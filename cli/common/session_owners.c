@@ -1,5 +1,7 @@
 #include "cli/common/session_owners.h"
 
+#include <stdlib.h>
+
 #include "cli/common/broadcast.h"
 #include "cli/common/fields.h"
 #include "cli/common/report.h"
@@ -56,10 +58,29 @@ static void fetch_detached(struct session_owners *w, const struct options *o)
     remote_close(&remote);
 }
 
+static size_t count_of(const struct session_owners *w)
+{
+    return w->list.len / sizeof(struct owner);
+}
+
+static const struct owner *owner_at(const struct session_owners *w, size_t i)
+{
+    return (const struct owner *) (const void *) w->list.ptr + i;
+}
+
+static int by_session(const void *a, const void *b)
+{
+    const struct owner *x = a, *y = b;
+
+    if (x->session != y->session) return x->session < y->session ? -1 : 1;
+    return (x->address[0] == '\0') - (y->address[0] == '\0');
+}
+
 void session_owners_fetch(struct session_owners *w, const struct options *o)
 {
     if (broadcast_receive(o, METHOD_SESSION_LIST, take_sessions, w) > 0)
         fetch_detached(w, o);
+    if (count_of(w) > 0) qsort(w->list.ptr, count_of(w), sizeof(struct owner), by_session);
 }
 
 void session_owners_fini(struct session_owners *w)
@@ -67,17 +88,55 @@ void session_owners_fini(struct session_owners *w)
     buf_fini(&w->list);
 }
 
+static const struct owner *owner_of(const struct session_owners *w, uint64_t session)
+{
+    size_t low = 0, high = count_of(w);
+
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (owner_at(w, middle)->session < session) low = middle + 1;
+        else high = middle;
+    }
+    return low < count_of(w) && owner_at(w, low)->session == session ? owner_at(w, low) : NULL;
+}
+
 void session_owners_put(const struct session_owners *w, uint64_t session, struct buf *out)
 {
-    const struct owner *at = (const struct owner *) (const void *) w->list.ptr;
+    const struct owner *at = owner_of(w, session);
 
-    for (size_t i = 0; i < w->list.len / sizeof *at; i++) {
-        if (at[i].session != session) continue;
-        buf_printf(out, " (%s%s%s", at[i].name, at[i].name[0] != '\0' ? " at " : "",
-                   at[i].address[0] != '\0' ? at[i].address : "not connected");
-        if (at[i].user[0] != '\0') buf_printf(out, ", user %s", at[i].user);
-        if (at[i].key != 0) buf_printf(out, ", key %llu", (unsigned long long) at[i].key);
-        buf_put_u8(out, ')');
-        return;
+    if (at == NULL) return;
+    buf_printf(out, " (%s%s%s", at->name, at->name[0] != '\0' ? " at " : "",
+               at->address[0] != '\0' ? at->address : "not connected");
+    if (at->user[0] != '\0') buf_printf(out, ", user %s", at->user);
+    if (at->key != 0) buf_printf(out, ", key %llu", (unsigned long long) at->key);
+    buf_put_u8(out, ')');
+}
+
+const char *session_owners_user(const struct session_owners *w, uint64_t session)
+{
+    const struct owner *at = owner_of(w, session);
+
+    return at == NULL ? "" : at->user;
+}
+
+void session_owners_pack(const struct session_owners *w, uint64_t session, struct buf *out)
+{
+    const struct owner *at = owner_of(w, session);
+
+    pack_cstr(out, "client");
+    pack_cstr(out, at == NULL ? "" : at->name);
+    pack_cstr(out, "user");
+    pack_cstr(out, session_owners_user(w, session));
+}
+
+uint64_t session_owners_find(const struct session_owners *w, const char *name, size_t *at)
+{
+    while (*at < count_of(w)) {
+        const struct owner *o = owner_at(w, (*at)++);
+
+        if (o == owner_of(w, o->session) && bytes_begin_with(bytes_str(o->name), bytes_str(name)))
+            return o->session;
     }
+    return 0;
 }

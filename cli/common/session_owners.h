@@ -7,7 +7,7 @@
 #include "core/base/bytes.h"
 
 struct session_owners {
-    /* An array of struct owner (see session_owners.c). Attached sessions come first. */
+    /* An array of struct owner (see session_owners.c). Sorted by session, then attached first. */
     struct buf list;
     uint64_t next; /* The position from which the next page of sessions is fetched. */
 };
@@ -18,5 +18,10 @@ void session_owners_fini(struct session_owners *w);
 /* Appends text such as " (etl@host-9:812 at 10.0.3.9:50112, user etl, key 7)", or nothing if
  * the owner is unknown. */
 void session_owners_put(const struct session_owners *w, uint64_t session, struct buf *out);
+/* Packs the fields `client` and `user` of a map. They are empty if they are unknown. */
+void session_owners_pack(const struct session_owners *w, uint64_t session, struct buf *out);
+/* Returns the next session whose client's name begins with `name`, or 0. `*at` starts at 0. */
+uint64_t session_owners_find(const struct session_owners *w, const char *name, size_t *at);
+const char *session_owners_user(const struct session_owners *w, uint64_t session); /* or "" */
 
 #endif

@@ -235,10 +235,11 @@ int command_top(const struct options *o)
     struct look looks[2] = { 0 };
 
     if (strcmp(by, "paths") == 0) return top_parts(o, screen, false);
+    if (strcmp(by, "locks") == 0) return command_top_locks(o);
     if (strcmp(by, "recipes") == 0) return top_parts(o, screen, true);
     if (strcmp(by, "clients") != 0 && strcmp(by, "watches") != 0)
         return report_usage(
-            o->command, "--by must be clients, watches, paths or recipes, not '%s'", by);
+            o->command, "--by must be clients, watches, paths, locks or recipes, not '%s'", by);
     const row_order order = strcmp(by, "watches") == 0 ? by_watches : by_work;
     int status = look(o, &looks[0]);
 

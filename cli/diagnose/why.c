@@ -1,54 +1,34 @@
-/* why.c -- `tidelock why PATH`: explains what a node is used for, who holds it and who
- * waits.
- *
- * Built-in recipes keep their state in nodes below the path. Each file in recipes/
- * documents its layout at the top. */
-#include <stdio.h>
+/* why.c -- `tidelock why PATH`: explains what a node is used for, who holds it and who waits. */
+#include <inttypes.h>
 
-#include "cli/common/ask.h"
-#include "cli/common/clock.h"
 #include "cli/commands.h"
+#include "cli/common/ask.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/clock.h"
 #include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "cli/diagnose/lock_rows.h"
 #include "cli/diagnose/why_slow.h"
-#include "cli/common/session_owners.h"
 #include "core/base/errors.h"
+#include "core/base/escape.h"
+#include "core/tree/path.h"
 
-enum { HOLDERS_TOLD_MAX = 10 };
-
-/* If `folder` is set, the holders are the node's children instead of the node itself. */
-static const struct layout {
-    const char *name, *kind, *verb;
-    bool folder;
-} layouts[] = {
-    { "/holder", "a lock", "held", false },
-    { "/leader", "an election", "led", false },
-    { "/writer", "a read-write lock", "written", false },
-    { "/readers", "a read-write lock", "read", true },
-    { "/holders", "a semaphore", "held", true },
-    { "/claims", "a queue", "claimed", true },
-    { "/members", "a group", "joined", true },
-};
-
-struct node_stat { /* the stat fields that this command uses */
-    bool there;
-    uint64_t owner, token, changed_by, children, bytes;
-    uint64_t since_ms, changed_ms;
-};
-
-struct names { /* the names of the first children */
-    char at[HOLDERS_TOLD_MAX][PATH_BYTES_MAX + 1];
-    size_t count;
+struct node_facts {
+    bool exists, is_container;
+    uint64_t owner, changed_by, changed_ms, children, bytes, ttl_ms;
+    struct buf json;
 };
 
 struct why {
     const struct options *o;
+    const char *path;
     struct remote remote;
-    struct session_owners who; /* the client that owns each session */
-    struct buf text;
-    uint64_t now_ms;
-    int code; /* the last error other than ERR_NO_NODE */
+    struct session_owners owners;
+    struct node_facts node;
+    int node_code;
+    msgpack_unpacked locks; /* nil if the leader is too old to list them */
+    struct buf child, text;
 };
 
 /* --- requests --- */
@@ -56,187 +36,174 @@ struct why {
 static void take_stat(void *ctx, const msgpack_object *result)
 {
     const msgpack_object *s = rpc_member(result, "stat");
-    struct node_stat *n = ctx;
+    struct node_facts *n = ctx;
 
-    *n = (struct node_stat){ .there = true,
-                             .owner = field_uint(s, "ephemeralOwner"),
-                             .token = field_uint(s, "czxid"),
-                             .changed_by = field_uint(s, "mzxid"),
-                             .children = field_uint(s, "numChildren"),
-                             .bytes = field_uint(s, "dataLength"),
-                             .since_ms = field_uint(s, "ctime"),
-                             .changed_ms = field_uint(s, "mtime") };
+    *n = (struct node_facts){ .exists = true,
+                              .is_container = field_uint(s, "container") != 0 || field_is_true(s, "container"),
+                              .owner = field_uint(s, "ephemeralOwner"),
+                              .changed_by = field_uint(s, "mzxid"),
+                              .changed_ms = field_uint(s, "mtime"),
+                              .children = field_uint(s, "numChildren"),
+                              .bytes = field_uint(s, "dataLength"),
+                              .ttl_ms = field_uint(s, "ttl") };
+    if (s != NULL) json_from_msgpack(&n->json, s);
 }
 
-static void take_names(void *ctx, const msgpack_object *result)
-{
-    struct items each = field_items(result, "children");
-    struct names *n = ctx;
-
-    while (n->count < HOLDERS_TOLD_MAX && items_next(&each)) {
-        const struct bytes name = rpc_bytes(each.item);
-        if (name.len > PATH_BYTES_MAX) continue;
-        snprintf(n->at[n->count++], sizeof n->at[0], "%.*s", PRINTED(name));
-    }
-}
-
-/* Sends a read. Returns false if the node does not exist, or on an error, which sets w->code. */
-static bool read_about(struct why *w, enum method method, const char *path,
-                       remote_result_fn fn, void *ctx)
+static int read_node(struct why *w, enum method method, struct bytes path, remote_result_fn fn, void *ctx)
 {
     struct ask a;
 
-    ask_init_with(&a, w->o, method, false, bytes_str(path));
+    ask_init_with(&a, w->o, method, false, path);
     ask_level(&a);
-    if (method == METHOD_CHILDREN) ask_option_uint(&a, "limit", HOLDERS_TOLD_MAX);
-    const int code = ask_send_once(&a, &w->remote, fn, ctx);
-    if (code != 0 && code != ERR_NO_NODE) w->code = code;
-    return code == 0;
+    if (method == METHOD_CHILDREN) ask_option_uint(&a, "limit", 1);
+    return ask_send_once(&a, &w->remote, fn, ctx);
 }
 
-static struct node_stat stat_of(struct why *w, const char *path, const char *below)
+static struct node_facts stat_child(struct why *w, struct bytes name)
 {
-    char whole[2 * PATH_BYTES_MAX + 3];
-    struct node_stat n = { 0 };
+    struct node_facts n = { 0 };
+    struct buf path = { 0 };
 
-    snprintf(whole, sizeof whole, "%s%s",
-             strcmp(path, "/") == 0 && *below != '\0' ? "" : path, below);
-    (void) read_about(w, METHOD_STAT, whole, take_stat, &n);
+    path_join(&path, bytes_str(w->path), name);
+    (void) read_node(w, METHOD_STAT, buf_bytes(&path), take_stat, &n);
+    buf_fini(&n.json);
+    buf_fini(&path);
     return n;
+}
+
+static void take_child(void *ctx, const msgpack_object *result)
+{
+    buf_put_bytes_raw(ctx, rpc_bytes(array_item(rpc_member(result, "children"), 0)));
+}
+
+/* ShedLock's lock is a container with one child, which has a TTL and a UUID as its name. */
+static bool is_shedlock(struct why *w)
+{
+    enum { UUID_BYTES = 36 };
+
+    return w->node.is_container && w->node.children == 1 &&
+           read_node(w, METHOD_CHILDREN, bytes_str(w->path), take_child, &w->child) == 0 &&
+           w->child.len == UUID_BYTES && stat_child(w, buf_bytes(&w->child)).ttl_ms != 0;
+}
+
+/* Of a node that the leader's table of locks does not have. */
+static const char *kind_of_node(struct why *w)
+{
+    if (!w->node.exists) return "not held or awaited";
+    if (w->node.children == 0) return "a node";
+    if (stat_child(w, BYTES_LIT(".versions")).exists) return "a configuration";
+    if (stat_child(w, BYTES_LIT("items")).exists) return "a queue";
+    return is_shedlock(w) ? "a ShedLock lock, which is held; its data names the host" : "a node";
+}
+
+/* Returns the exit status of an error that it has printed, or 0. */
+static int fetch_locks(struct why *w)
+{
+    struct remote leader, *remote = &w->remote;
+    int status = 0;
+
+    if (!options_given(w->o, FLAG_ANY)) {
+        status = broadcast_open_leader(w->o, &leader);
+        if (status != 0) return status;
+        remote = &leader;
+    }
+    const int code = lock_rows_fetch(w->o, remote, &(struct lock_request){ .path = w->path }, &w->owners, &w->locks);
+
+    if (code != 0 && code != ERR_UNKNOWN_METHOD) status = ask_fail(w->o, code, remote->message);
+    if (remote == &leader) remote_close(&leader);
+    return status;
 }
 
 /* --- output --- */
 
-static void put_age(struct buf *out, uint64_t ms)
+static void put_node(struct why *w)
 {
-    const uint64_t s = ms / 1000;
+    const struct node_facts *n = &w->node;
 
-    if (s < 120) buf_printf(out, "%llu s", (unsigned long long) s);
-    else if (s < 7200) buf_printf(out, "%llu min", (unsigned long long) s / 60);
-    else if (s < 172800) buf_printf(out, "%llu h", (unsigned long long) s / 3600);
-    else buf_printf(out, "%llu days", (unsigned long long) s / 86400);
+    buf_printf(&w->text, "%" PRIu64 " %s, %" PRIu64 " bytes of data, changed %s ago by transaction %" PRIu64 "\n",
+               n->children, n->children == 1 ? "child" : "children", n->bytes,
+               span_of(ms_since(clock_utc_ms(), n->changed_ms)).text, n->changed_by);
+    if (n->owner == 0) return;
+    buf_printf(&w->text, "ephemeral, owned by session %" PRIu64, n->owner);
+    session_owners_put(&w->owners, n->owner, &w->text);
+    buf_put_u8(&w->text, '\n');
 }
 
-static uint64_t age_of(const struct why *w, uint64_t since_ms)
+static void put_plain(struct why *w, const msgpack_object *lock, struct bytes kind)
 {
-    return w->now_ms > since_ms ? w->now_ms - since_ms : 0;
+    escape_put(&w->text, bytes_str(w->path));
+    buf_printf(&w->text, " is %.*s\n", PRINTED(kind));
+    if (lock != NULL) lock_put_parties(&w->text, "", &w->locks.data, lock, &w->owners);
+    locks_put_deadlocks(&w->text, &w->locks.data);
+    if (w->node.exists) put_node(w);
+    if (w->locks.data.type == MSGPACK_OBJECT_MAP) locks_put_caveats(&w->text, &w->locks.data);
+    else buf_put_text(&w->text, "holders and waiters are unknown: the server is older than this command\n");
 }
 
-static void put_holder(struct why *w, const struct layout *l, const struct node_stat *n)
+static void put_member(struct buf *out, const char *name, const msgpack_object *value)
+{
+    buf_printf(out, ",\"%s\":", name);
+    if (value != NULL) json_from_msgpack(out, value);
+    else buf_put_text(out, "null");
+}
+
+static void put_json(struct why *w, const msgpack_object *lock, struct bytes kind)
 {
     struct buf *out = &w->text;
 
-    buf_printf(out, "%s for ", l->verb);
-    put_age(out, age_of(w, n->since_ms));
-    if (n->owner == 0) {
-        buf_printf(out, " by an expired session; it becomes free when the lock delay "
-                        "ends\n");
-        return;
-    }
-    buf_printf(out, " by session %llu", (unsigned long long) n->owner);
-    session_owners_put(&w->who, n->owner, out);
-    buf_printf(out, ", token %llu\n", (unsigned long long) n->token);
+    json_put_after(out, "{\"path\":", w->path);
+    buf_put_text(out, ",\"kind\":");
+    json_put_string(out, kind);
+    buf_put_text(out, ",\"stat\":");
+    buf_put_bytes_raw(out, w->node.json.len > 0 ? buf_bytes(&w->node.json) : BYTES_LIT("null"));
+    put_member(out, "lock", lock);
+    put_member(out, "deadlocks", rpc_member(&w->locks.data, "deadlocks"));
+    put_member(out, "complete", rpc_member(&w->locks.data, "complete"));
+    buf_put_text(out, "}\n");
 }
 
-/* Prints the number of waiting calls, and the first waiter. Each waiter has one child in
- * PATH/queue and one in PATH/calls. A nested lock can add unrelated children to either
- * directory, so the smaller count is used. */
-static void put_queue(struct why *w, const char *path)
+static int fail(const struct why *w)
 {
-    const struct node_stat queue = stat_of(w, path, "/queue");
-    const uint64_t calls = queue.children == 0 ? 0 : stat_of(w, path, "/calls").children;
-    const uint64_t count = calls < queue.children ? calls : queue.children;
-    struct names first = { 0 };
-    char at[PATH_BYTES_MAX + 8], below[PATH_BYTES_MAX + 10];
-
-    if (count == 0) return;
-    buf_printf(&w->text, "%llu waiting", (unsigned long long) count);
-    snprintf(at, sizeof at, "%s/queue", path);
-    if (read_about(w, METHOD_CHILDREN, at, take_names, &first) && first.count > 0) {
-        snprintf(below, sizeof below, "/%s", first.at[0]);
-        const struct node_stat next = stat_of(w, at, below);
-        if (next.there && next.owner != 0) {
-            buf_printf(&w->text, "; the first in the queue has waited ");
-            put_age(&w->text, age_of(w, next.since_ms));
-            buf_printf(&w->text, ", session %llu", (unsigned long long) next.owner);
-            session_owners_put(&w->who, next.owner, &w->text);
-        }
-    }
-    buf_put_u8(&w->text, '\n');
+    if (w->node_code != ERR_NO_QUORUM) return ask_fail(w->o, w->node_code, w->remote.message);
+    return report_error(w->o->command, w->node_code, "pass --any to see one server's last known state");
 }
 
-static void put_folder(struct why *w, const char *path, const struct layout *l,
-                       const struct node_stat *folder)
+/* A lock may have waiters but no node, and its users may lack the permission to read it. */
+static int tell(struct why *w)
 {
-    struct names names = { 0 };
-    char at[PATH_BYTES_MAX + 16], below[PATH_BYTES_MAX + 2];
+    w->node_code = read_node(w, METHOD_STAT, bytes_str(w->path), take_stat, &w->node);
+    if (w->node_code != 0 && w->node_code != ERR_NO_NODE && w->node_code != ERR_NOT_PERMITTED) return fail(w);
+    const struct remote after_stat = w->remote;
+    const int status = fetch_locks(w);
+    const msgpack_object *lock = array_item(rpc_member(&w->locks.data, "locks"), 0);
+    const bool may_see = w->node_code == ERR_NOT_PERMITTED && field_is_true(&w->locks.data, "permitted");
+    struct buf kind = { 0 };
 
-    snprintf(at, sizeof at, "%s%s", path, l->name);
-    if (!read_about(w, METHOD_CHILDREN, at, take_names, &names)) return;
-    for (size_t i = 0; i < names.count; i++) {
-        snprintf(below, sizeof below, "/%s", names.at[i]);
-        const struct node_stat holder = stat_of(w, at, below);
-        if (holder.there) put_holder(w, l, &holder);
-    }
-    if (folder->children > names.count)
-        buf_printf(&w->text, "... and %llu more\n",
-                   (unsigned long long) (folder->children - names.count));
-}
-
-/* Prints the facts that apply to any kind of node. */
-static void put_node(struct why *w, const struct node_stat *n)
-{
-    buf_printf(&w->text, "%llu %s, %llu bytes of data, changed ",
-               (unsigned long long) n->children, n->children == 1 ? "child" : "children",
-               (unsigned long long) n->bytes);
-    put_age(&w->text, age_of(w, n->changed_ms));
-    buf_printf(&w->text, " ago by transaction %llu\n", (unsigned long long) n->changed_by);
-    if (n->owner == 0) return;
-    buf_printf(&w->text, "ephemeral, owned by session %llu", (unsigned long long) n->owner);
-    session_owners_put(&w->who, n->owner, &w->text);
-    buf_put_u8(&w->text, '\n');
-}
-
-static int tell(struct why *w, const char *path)
-{
-    const struct node_stat node = stat_of(w, path, "");
-    const char *kind = NULL;
-
-    if (!node.there) return w->code != 0 ? w->code : ERR_NO_NODE;
-    for (size_t i = 0; i < sizeof layouts / sizeof layouts[0]; i++) {
-        const struct node_stat n = stat_of(w, path, layouts[i].name);
-        if (!n.there) continue;
-        if (kind == NULL) buf_printf(&w->text, "%s is %s\n", path, layouts[i].kind);
-        kind = layouts[i].kind;
-        if (layouts[i].folder) put_folder(w, path, &layouts[i], &n);
-        else put_holder(w, &layouts[i], &n);
-    }
-    if (kind == NULL) buf_printf(&w->text, "%s is a node\n", path);
-    put_queue(w, path);
-    put_node(w, &node);
-    return w->code;
-}
-
-static int fail(const struct why *w, int code)
-{
-    if (code != ERR_NO_QUORUM) return ask_fail(w->o, code, w->remote.message);
-    return report_error(w->o->command, code,
-                        "pass --any to see one server's last known state");
+    if (status != 0) return status;
+    if (w->node_code != 0 && lock == NULL && !may_see) return ask_fail(w->o, w->node_code, after_stat.message);
+    if (lock != NULL) lock_put_kind(&kind, lock);
+    else buf_put_text(&kind, kind_of_node(w));
+    (w->o->json ? put_json : put_plain)(w, lock, buf_bytes(&kind));
+    buf_fini(&kind);
+    return report_write(w->o->command, buf_bytes(&w->text));
 }
 
 int command_why(const struct options *o)
 {
     if (strcmp(o->words[0], "slow") == 0) return why_slow_print(o);
 
-    struct why w = { .o = o, .now_ms = clock_utc_ms() };
+    struct why w = { .o = o, .path = o->words[0] };
 
     if (remote_open(&w.remote, o, 0) != 0) return ask_fail(o, ERR_CONFIG, w.remote.message);
-    session_owners_fetch(&w.who, o);
-    const int code = tell(&w, o->words[0]);
-    const int status =
-        code != 0 ? fail(&w, code) : report_write(o->command, buf_bytes(&w.text));
+    msgpack_unpacked_init(&w.locks);
+    session_owners_fetch(&w.owners, o);
+    const int status = tell(&w);
+
     remote_close(&w.remote);
-    session_owners_fini(&w.who);
+    session_owners_fini(&w.owners);
+    msgpack_unpacked_destroy(&w.locks);
+    buf_fini(&w.node.json);
+    buf_fini(&w.child);
     buf_fini(&w.text);
     return status;
 }

@@ -112,6 +112,7 @@ static int log_command(int argc, char **argv)
 
     if (argc < 4 || argc > 5) return log_usage();
     if (argc == 5 && strcmp(argv[3], "--data") != 0) return log_usage();
+    if (argv[argc - 1][0] == '-') return log_usage();
     bool dump = strcmp(argv[2], "dump") == 0;
     if (!dump && strcmp(argv[2], "verify") != 0) return log_usage();
     if (strlen(argv[argc - 1]) >= CONFIG_PATH_MAX) return log_usage();

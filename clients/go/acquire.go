@@ -206,7 +206,7 @@ func (c *Client) waitFor(ctx context.Context, kind grantKind, function string, a
 		with = append(with[:len(with):len(with)], func(options Map) { options[waitKey] = time.Until(until) })
 	}
 	for {
-		g, err := c.acquire(ctx, kind, function, args, with)
+		g, err := c.acquire(ctx, kind, function, args, c.whileBlocked(ctx, with))
 		if g == nil && err == nil {
 			return nil, newError("timeout", "the recipe function %s returned without acquiring a lock", function)
 		}

@@ -41,6 +41,10 @@ var (
 	ErrClosed         error = newError("closed", "the client was closed")
 )
 
+// ErrDeadlock matches a call that waited in a cycle of locks, which its message names. It also matches
+// a read-write lock's rejection with the [Code] "deadlock".
+var ErrDeadlock error = newError("deadlock", "the call would wait forever")
+
 // ErrTimeout matches every timeout: that of a [Wait] limit, and that of a context.
 var ErrTimeout = context.DeadlineExceeded
 
@@ -52,7 +56,6 @@ var (
 	ErrTaken       error = refusal("taken", "another session has registered this ID")
 	ErrOutOfBounds error = refusal("out_of_bounds", "the result would be below the counter's minimum or above its maximum")
 	ErrNotLeader   error = refusal("not_leader", "the leadership term has ended")
-	ErrDeadlock    error = refusal("deadlock", "the call would deadlock on a read-write lock")
 )
 
 func newError(name, format string, args ...any) *Error {
@@ -75,6 +78,9 @@ func (e *Error) Error() string {
 func (e *Error) Is(target error) bool {
 	if target == ErrTimeout {
 		return e.Name == "timeout"
+	}
+	if target == ErrDeadlock && e.code() == "deadlock" {
+		return true
 	}
 	other, ok := target.(*Error)
 	return ok && other.Name == e.Name && (other.code() == "" || other.code() == e.code())

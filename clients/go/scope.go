@@ -88,6 +88,31 @@ func (c *Client) enclosingGrants(ctx context.Context, innermost *scope) (enclosi
 	return enclosing, nil
 }
 
+// whileBlocked adds the guards that tell the leader which grants stay held during an unlimited wait:
+// those of the tasks that run on the calling goroutine. The guard of the root node announces them.
+func (c *Client) whileBlocked(ctx context.Context, with []Option) []Option {
+	if _, limited := ctx.Deadline(); limited || scopeOf(ctx) == nil {
+		return with
+	}
+	guards, goroutine := []any{[]any{completePath("/"), int64(0)}}, goroutineName()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for s := scopeOf(ctx); s != nil; s = s.parent {
+		if s.client != c || s.task == nil || s.task.goroutine != goroutine || s.lifted || s.guard == nil || !s.guard.held() {
+			continue
+		}
+		for _, path := range s.guard.paths {
+			guards = append(guards, []any{completePath(asString(path)), s.guard.Token})
+		}
+	}
+	return append(with[:len(with):len(with)], func(options Map) {
+		if len(guards) > 1 && options[unguardedKey] == nil && options[waitKey] == nil {
+			given := asList(options["guard"])
+			options["guard"] = append(given[:len(given):len(given)], guards...)
+		}
+	})
+}
+
 // checkEnded returns nil if a grant that has ended no longer guards the scope. It releases the mutex
 // while it waits for the response to the release, which may show a loss.
 func (s *scope) checkEnded(ctx context.Context) error {

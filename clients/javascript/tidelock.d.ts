@@ -662,6 +662,7 @@ export class TidelockError extends Error {
 export class BadVersionError extends TidelockError { readonly code: 'bad_version' }
 export class ClosedError extends TidelockError { readonly code: 'closed' }
 export class ConfigError extends TidelockError { readonly code: 'config' | 'tls_required' | 'wrong_cluster' }
+export class DeadlockError extends TidelockError { readonly code: 'deadlock' }
 export class GuardFailedError extends TidelockError { readonly code: 'guard_failed' }
 export class InvalidArgumentError extends TidelockError { readonly code: 'bad_params' | 'bad_option' | 'bad_path' | 'too_large' }
 export class NodeExistsError extends TidelockError { readonly code: 'node_exists' }

@@ -22,6 +22,7 @@ exports.unpack = unpack
 exports.BadVersionError = errors.BadVersionError
 exports.ClosedError = errors.ClosedError
 exports.ConfigError = errors.ConfigError
+exports.DeadlockError = errors.DeadlockError
 exports.GuardFailedError = errors.GuardFailedError
 exports.InvalidArgumentError = errors.InvalidArgumentError
 exports.LockLostError = errors.LockLostError

@@ -42,6 +42,7 @@
     X(UNSAFE_CHANGE,    -27, "unsafe_change",     "this change would leave the cluster without a reachable quorum: check `tidelock status` and start the missing servers first") \
     X(RESTING,          -28, "resting",           "the function is throttled because it exceeded its budget too often: retry later") \
     X(OVER_QUOTA,       -29, "over_quota",        "the write would exceed the quota of a subtree or of the whole tree") \
+    X(DEADLOCK,         -37, "deadlock",          "the call waits in a cycle of locks that nothing else can end: release the enclosing locks, and retry") \
     /* The service cannot take the request now; it is in no batch, so ask again. */            \
     X(NO_QUORUM,        -30, "no_quorum",         "no majority of servers can be reached")     \
     X(BUSY,             -31, "busy",              "the server cannot accept the request now")  \

@@ -86,6 +86,8 @@ struct guard_pairs {
 };
 
 void call_guard(struct client_call *call, const tl_guard *guard); /* NULL: none */
+/* The same, after the guard of the root node, which says that the caller cannot release them. */
+void call_guard_blocked(struct client_call *call, const tl_guard *held);
 /* Packs the guard's full path and its token, as two values. */
 void call_put_guard(struct client_call *call, struct buf *b, const tl_guard *guard);
 /* Adds the other locks that were acquired together with the guard's lock. */

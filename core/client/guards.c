@@ -102,3 +102,12 @@ void call_guard(struct client_call *call, const tl_guard *guard)
     add(&list, call, guard);
     guard_list_end(&list, call);
 }
+
+void call_guard_blocked(struct client_call *call, const tl_guard *held)
+{
+    struct guard_pairs list = { 0 };
+
+    put_pair(&list, BYTES_LIT("/"), 0);
+    add(&list, call, held);
+    guard_list_end(&list, call);
+}

@@ -95,6 +95,7 @@ enum tl_error {
     TL_STOPPING = -33,
     TL_STALE = -35,
     TL_QUARANTINED = -36,
+    TL_DEADLOCK = -37,
     TL_UNKNOWN_METHOD = -40,
     TL_BAD_PARAMS = -41,
     TL_BAD_OPTION = -42,
@@ -542,6 +543,9 @@ typedef struct tl_acquire_options {
     uint32_t timeout_ms; /* as in tl_call_options */
     unsigned flags;      /* TL_TRY, TL_NESTED */
     const char *release; /* "recipe.function"; NULL: the one that the recipe declares */
+    /* Grants that nobody releases before this call returns, or NULL. They guard the call. If it has no
+     * time limit and waits in a cycle of such calls, it may fail with TL_DEADLOCK. */
+    const tl_guard *held;
 } tl_acquire_options;
 
 /* Calls any recipe function that declares a grant. `args` and *value, the whole result, are as in

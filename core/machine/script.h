@@ -158,6 +158,8 @@ struct script_result {
     bool until_gone;    /* WAIT: run again only when none of `paths` is there */
     uint64_t within_ms; /* WAIT: run again then at the latest; 0 = only for a change */
     bool has_cancel;    /* WAIT: the recipe's `cancel` must run if the session ends first */
+    bool is_grant;      /* the function declares one. With DONE, `paths` has the holder's nodes */
+    bool is_built_in;   /* of a grant: its recipe */
     bool continues;     /* DONE, of SCRIPT_DUE: `value` is the cursor for another step */
     bool held;          /* ERR_BUSY: it needs a recipe that is part of a migration. `paths` has
                          * that recipe's node in SCRIPT_MIGRATIONS */
@@ -183,7 +185,7 @@ static inline void script_result_clear(struct script_result *out)
     buf_clear(&out->value);
     buf_clear(&out->message);
     buf_clear(&out->paths);
-    out->until_gone = out->has_cancel = out->continues = out->held = false;
+    out->until_gone = out->has_cancel = out->continues = out->held = out->is_grant = false;
     out->code = 0;
     out->fuel = out->within_ms = 0;
 }

@@ -10,6 +10,7 @@
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/expiring.h"
 #include "core/resolver/inside.h"
+#include "core/resolver/locks/table.h"
 #include "core/resolver/rejected_request.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
@@ -24,6 +25,7 @@ static void on_committed(struct resolver *r, const struct txn *t)
     leads_follow(r, t->ops);
     dependents_follow(r, t->ops);
     expiring_note_commit(r, t->ops);
+    locks_follow(r, t->ops);
     watches_wake(r, t->ops);
     if (t->session != 0 && t->seq != 0) held_release(r, t->session);
 }
@@ -45,6 +47,8 @@ static const struct resolver_hooks hooks = { .committed = on_committed,
                                              .recalled = on_recalled,
                                              .resolve = request_resolve,
                                              .guards_pass = guards_pass,
+                                             .granted = locks_note_result,
+                                             .wait_abandoned = locks_note_abandoned,
                                              .waiting_calls = waiting_calls };
 
 static void subjects_new(struct resolver *r)
@@ -53,6 +57,7 @@ static void subjects_new(struct resolver *r)
     r->mirrors = mem_zalloc(sizeof *r->mirrors);
     r->triggers = triggers_new();
     r->calls = calls_new();
+    r->locks = locks_new();
     r->sessions = sessions_new();
     r->deployments = mem_zalloc(sizeof *r->deployments);
     leads_init(&r->deployments->leads);
@@ -66,6 +71,7 @@ static void subjects_free(struct resolver *r)
     free(r->mirrors);
     triggers_free(r->triggers);
     calls_free(r->calls);
+    locks_free(r->locks);
     sessions_free(r->sessions);
     free(r->deployments);
     free(r->acl_upgrade);
@@ -192,6 +198,7 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
 void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
+    locks_clear(r);
     leases_clear(r);
     cleanup_retries_stop(r);
     recalls_stop(r);

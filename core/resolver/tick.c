@@ -3,6 +3,7 @@
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/expiring.h"
 #include "core/resolver/inside.h"
+#include "core/resolver/locks/table.h"
 
 void resolver_poll(struct resolver *r, struct resolver_time time)
 {
@@ -13,6 +14,7 @@ void resolver_poll(struct resolver *r, struct resolver_time time)
     work_resume(r, &r->work_lists.put_off);
     renewals_poll(r);
     calls_poll(r);
+    locks_poll(r);
     if (resolver_is_suspended(r)) return;
     leases_poll(r);
     expiring_poll(r);

@@ -351,7 +351,10 @@ enum method_needs {
       "Runs a recipe function, such as `lock.acquire`, as one transaction. The function may " \
       "wait, for example until a lock is free. The option `timeout_ms` limits the waiting " \
       "time. If the option is omitted or 0, there is no limit. The result's field `value` is " \
-      "the function's return value.") \
+      "the function's return value.\n\n" \
+      "The guard `[\"/\", 0]` always passes. It states that the caller has no time limit, and " \
+      "cannot release the grants of the guards after it while it waits. Only such a call can " \
+      "fail with `deadlock`.") \
     M(QUERY, "query", NODES, V(function, s) V(args, v), READS V(explain, b) V(snapshot, u), \
       "{value, snapshot, zxid}", \
       "Runs a recipe function on this server in read-only mode. A query supports the same " \
@@ -527,6 +530,22 @@ enum method_needs {
       "which that code was deployed, or 0 for a built-in recipe.\n"                        \
       "- `replaced` is true if a newer version was deployed after the call started.\n"     \
       "- `paths` lists the paths whose changes would wake the call.") \
+    M(LOCK_LIST, "lock.list", NAME, , V(path, p) V(recursive, b) V(of_session, u) V(limit, u) V(after, u), \
+      "{leader, complete, permitted, now_ms, since_ms, count, locks: [{path, recipe, function, in_delay, acquisitions, waits, wait_ms, wait_ms_max, holds, hold_ms, hold_ms_max, holder_count, waiter_count, absent_waiters, holders: [{session, token, since_ms, node}], waiters: [{session, since_ms, older, function}]}], deadlocks: [{certain, since_ms, text, cycle: [{session, path}]}]}", \
+      "Lists locks and all other declared grants, the longest waiting time first. Send it to " \
+      "the leader: other servers know only the holders of `path`. The options select one " \
+      "`path`, with `recursive` its subtree, or the locks that `of_session` holds or waits " \
+      "for. Of the `count` matches, `limit` are listed (default 100, at most 1000). If holders " \
+      "or waiters are missing for lack of room, skip the first ones with `after`.\n\n" \
+      "A user sees the paths that it may read or lock. With `monitor` it also sees any `path` " \
+      "that it names, and the other locks as `(hidden)`. `permitted` tells whether it may see " \
+      "`path`.\n\n" \
+      "- Statistics begin at `since_ms`, with the leader's term. `wait_ms` includes current waits.\n" \
+      "- `complete` is false while holders may be missing.\n" \
+      "- `absent_waiters` have a place in the queue, but their calls have not reached this server.\n" \
+      "- An `older` waiter began at an unknown time before its `since_ms`.\n" \
+      "- `deadlocks` has up to 16 possible ones, and the last 16 `certain` ones, in which the " \
+      "first call was failed.") \
     M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
       "Returns the most recent recipe runs on this server that failed or called `tx:log()`. " \

@@ -142,7 +142,7 @@ static int client_query(lua_State *L)
     return codec_push_result(L, s, bytes_of(s->got, len), null);
 }
 
-tl_acquire_options acquire_options(lua_State *L, int arg)
+tl_acquire_options acquire_options(lua_State *L, int arg, tl_guard *held)
 {
     const unsigned flags = (option_flag(L, arg, "try") ? TL_TRY : 0u) |
                            (option_flag(L, arg, "nested") ? TL_NESTED : 0u);
@@ -151,6 +151,7 @@ tl_acquire_options acquire_options(lua_State *L, int arg)
                                  .wait_ms = option_ms(L, arg, "wait_ms"),
                                  .timeout_ms = option_ms(L, arg, "timeout_ms"),
                                  .flags = flags,
+                                 .held = option_guard(L, arg, held),
                                  .release = option_text(L, arg, "release") };
 }
 
@@ -162,7 +163,8 @@ static int client_request_grant(lua_State *L)
     tl_lock lock;
 
     lua_settop(L, 4);
-    const tl_acquire_options how = acquire_options(L, 4);
+    tl_guard held;
+    const tl_acquire_options how = acquire_options(L, 4, &held);
     struct scratch *s = scratch_push(L);
     codec_encode(L, 3, &s->packed);
     tl_client *tl = ask_begin(L, 4);

@@ -199,7 +199,7 @@ local function run_block(grant, fn)
     state.in_block = false
     return ...
   end
-  state.in_block = true
+  state.in_block = coroutine.running() or true
   if grant.client.raw and _VERSION == "Lua 5.1" and not rawget(_G, "jit") then return leave(true, fn(grant)) end
   return leave(pcall(fn, grant))
 end
@@ -264,7 +264,8 @@ local function request_grant(c, class, name, args, given)
   local release_name <const> = given.release or class.release_name
   local result <const>, err <const> = (c.raw and c.request_grant or request)(c, name, args, {
     wait_ms = given.wait_ms, try = given.try, timeout_ms = given.timeout_ms, scope = given.scope,
-    release = release_name, nested = guards.is_guarded(c) })
+    release = release_name, nested = guards.is_guarded(c),
+    guard = not (given.wait_ms or given.try or given.timeout_ms or given.scope) and guards.of_blocks(c) or nil })
   if not result then return false, err end
   local grant <const> = grant_of_result(c, class, result)
   local watch <const> = native.watch_lock(c.raw or c, grant.path, grant.token)

@@ -56,6 +56,18 @@ function guards.is_guarded(c)
   return list ~= nil and list[1] ~= nil
 end
 
+-- The grants of the coroutine's own blocks, which stay held while it waits; or nil.
+function guards.of_blocks(c)
+  local found
+  for _, grant in ipairs(own_grants(raw_of(c)) or {}) do
+    if shared.grant.states[grant].in_block == (coroutine.running() or true) then
+      found = found or {}
+      found[#found + 1] = { path = grant.path, token = grant.token }
+    end
+  end
+  return found
+end
+
 function guards.take_over(grant)
   for _, list in pairs(holders[raw_of(grant.client)] or {}) do remove(list, grant) end
   guards.add(grant)

@@ -312,7 +312,8 @@ static int loop_request_grant(lua_State *L)
     const char *function = argument_text(L, 2, "function");
 
     lua_settop(L, 4);
-    const tl_acquire_options how = acquire_options(L, 4);
+    tl_guard held;
+    const tl_acquire_options how = acquire_options(L, 4, &held);
     struct scratch *s = scratch_push(L);
     codec_encode(L, 3, &s->packed);
     START(GRANT, 4,

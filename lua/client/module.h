@@ -109,7 +109,7 @@ tl_client *client_open(lua_State *L, int index);
 tl_client *ask_begin(lua_State *L, int options);
 int ask_end(lua_State *L, int code);
 void client_setup(lua_State *L, int module, int shared, int native); /* shared.client: methods */
-tl_acquire_options acquire_options(lua_State *L, int arg);
+tl_acquire_options acquire_options(lua_State *L, int arg, tl_guard *held);
 /* As codec_push_result(). It gives back a grant whose result this Lua cannot represent. */
 int push_grant(lua_State *L, struct scratch *s, struct bytes packed, const tl_lock *lock);
 /* Options of client:call, at `arg`, other than the guard. */

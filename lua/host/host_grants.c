@@ -139,7 +139,9 @@ static void end_try(struct host_frame *f, struct script_result *out)
 
 void grants_end(struct host_frame *f, struct script_result *out)
 {
-    f->grant.is_declared = false;
+    out->is_grant = f->grant.is_declared && (out->outcome == SCRIPT_WAIT || f->has_granted);
+    out->is_built_in = f->run.is_built_in;
+    f->grant.is_declared = f->has_granted = false;
     if (f->run.tries) end_try(f, out);
 }
 
@@ -205,6 +207,27 @@ static void check_grant(lua_State *L, struct tx_run *run, int result)
         check_holder(L, run, token);
 }
 
+static void note_holder(lua_State *L, struct buf *nodes)
+{
+    if (lua_type(L, -1) == LUA_TSTRING) buf_put_bytes(nodes, text_at(L, -1));
+    lua_pop(L, 1);
+}
+
+/* For the leader's table of locks. */
+static void note_holders(lua_State *L, struct tx_run *run, int result)
+{
+    struct buf *nodes = &run->out->paths;
+
+    frame_of(run)->has_granted = true;
+    buf_clear(nodes);
+    if (lua_getfield(L, result, "paths") != LUA_TTABLE) {
+        lua_getfield(L, result, "path");
+        note_holder(L, nodes);
+        return;
+    }
+    for (lua_Integer i = 1; lua_rawgeti(L, -1, i) != LUA_TNIL; i++) note_holder(L, nodes);
+}
+
 void grants_check_result(lua_State *L, struct tx_run *run, int result)
 {
     const struct host_frame *f = frame_of(run);
@@ -222,6 +245,7 @@ void grants_check_result(lua_State *L, struct tx_run *run, int result)
         lua_pushliteral(L, "release");
         lua_pushstring(L, schema_name(&f->state->schema, f->grant.release));
         sandbox_set_entry(L, result);
+        note_holders(L, run, result);
     }
     lua_settop(L, top);
 }

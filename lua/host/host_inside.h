@@ -77,6 +77,7 @@ struct host_frame {
     struct buf args, name;
     struct schema_grant grant; /* of the running function */
     bool wants_time_limit;         /* the caller of a grant has passed `max_hold` */
+    bool has_granted; /* the top-level call has returned that grant */
     struct tx try_tx, *around_try; /* while run.tries */
 };
 

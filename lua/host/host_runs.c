@@ -128,7 +128,7 @@ static void take_result(lua_State *L, const struct host_call *c)
             L, ERR_SCRIPT_FAILED,
             "the function called tx:wait() without `return`: write `return tx:wait(...)`");
     }
-    buf_clear(&c->out->paths);
+    if (!c->run->host->frames[0].has_granted) buf_clear(&c->out->paths);
     const bool is_for_client = c->run == &c->run->host->frames[0].run && c->call->event == NULL;
 
     if (!c->call->cancel) about_convert_result(L, c->call);

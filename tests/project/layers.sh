@@ -5,7 +5,7 @@ cd "$(dirname "$0")/../.." || exit 1
 
 # Prints the subjects of the resolver that come before this one. Fails for an unknown subject.
 subjects_before() {
-    for subject in txn mirrors triggers calls sessions deployment all; do
+    for subject in txn mirrors triggers calls locks sessions deployment all; do
         [ "$subject" = "$1" ] && return
         printf 'core/resolver/%s ' "$subject"
     done
@@ -110,7 +110,7 @@ finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
 finds_nothing "the resolver's subjects take only public headers from its top directory" \
     "$(grep -nE '#include "core/resolver/[a-z_]*\.h' core/resolver/*/*.[ch] |
-        grep -vE '/(resolver|background|expiring|mirror_recalls|rejected_request|timer_failures)\.h"')"
+        grep -vE '/(resolver|background|expiring|locks|mirror_recalls|rejected_request|timer_failures)\.h"')"
 finds_nothing "the modules of core/server/clients form no include cycle" \
     "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |
         sed 's|.*/\(.*\)\.[ch]:.*/\(.*\)\.h"|\1 \2|' | tsort 2>&1 >/dev/null)"

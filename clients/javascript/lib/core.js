@@ -15,7 +15,7 @@ const { Connector } = require('./connector')
 const { Dispatcher } = require('./dispatcher')
 const { encodeBody, encodeWrite } = require('./encode')
 const { TidelockError, createError, isRefusal, isTemporary, nameSubject } = require('./errors')
-const { enclosingHoldings, outsideBlocks } = require('./guards')
+const { enclosingHoldings, outsideBlocks, sendDeferred } = require('./guards')
 const { Holdings } = require('./holdings')
 const { publish } = require('./log')
 const { Prefix } = require('./prefix')
@@ -152,6 +152,7 @@ class Core {
    * @param {(result: any) => any} [convert] runs before any later message is handled, and must not throw
    */
   run (request, { timeout, signal }, convert) {
+    sendDeferred()
     request.prefix = this.prefix
     const outcome = new Promise((resolve, reject) => {
       checkSignal(signal)

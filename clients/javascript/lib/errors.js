@@ -20,6 +20,7 @@ class TidelockError extends Error {
 class BadVersionError extends TidelockError {}
 class ClosedError extends TidelockError {}
 class ConfigError extends TidelockError {}
+class DeadlockError extends TidelockError {}
 class GuardFailedError extends TidelockError {}
 class InvalidArgumentError extends TidelockError {}
 class LockLostError extends TidelockError {}
@@ -41,6 +42,7 @@ const CLASS_OF_CODE = new Map(Object.entries({
   bad_version: BadVersionError,
   closed: ClosedError,
   config: ConfigError,
+  deadlock: DeadlockError,
   guard_failed: GuardFailedError,
   lock_lost: LockLostError,
   no_node: NoNodeError,
@@ -99,6 +101,7 @@ module.exports = {
   BadVersionError,
   ClosedError,
   ConfigError,
+  DeadlockError,
   GuardFailedError,
   InvalidArgumentError,
   LockLostError,

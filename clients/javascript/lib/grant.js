@@ -4,7 +4,7 @@
 const { inspect } = require('./node').util
 const { kindOf } = require('./built-ins')
 const { createError } = require('./errors')
-const { Fence, UNGUARDED, enclosingGrants, lift } = require('./guards')
+const { Fence, UNGUARDED, defer, enclosingGrants, lift, whileBlocked } = require('./guards')
 const { deletedError, releasedError } = require('./holdings')
 const { OWN, call, checkOptions, endGrant, isGrant, kindWithRelease, referenceOf } = require('./operations')
 const { nameOf } = require('./reporter')
@@ -312,8 +312,8 @@ class Grant {
 async function acquire (client, name, args, options, how = {}) {
   const { Class = Grant, release = '', late, converted } = how
   const core = client[getCore]()
-  // An acquisition has no implicit guard, because a block's task may wait for the block's own lock.
-  if (options?.guard !== UNGUARDED) enclosingGrants(core)
+  // An acquisition lacks the usual guards, because a block's task may wait for the block's own lock.
+  const isNested = options?.guard !== UNGUARDED && enclosingGrants(core).length > 0
   const [sent, kind] = [now(), kindOf(name, release)]
   const origin = core.reporter?.begin(name, converted?.[holding].origin.path ?? core.prefix.strip(args?.path ?? args?.paths?.[0]))
   const convert = value => {
@@ -324,7 +324,20 @@ async function acquire (client, name, args, options, how = {}) {
     if (origin) granted[holding].origin = origin.next()
     return granted
   }
-  const outcome = call(core, name, args, options, { kind, convert, late, ...OWN })
+  /** @type {any} */
+  let outcome
+  let isSent = false
+  const send = (given = options) => {
+    if (isSent) return
+    isSent = true
+    outcome = call(core, name, args, given, { kind, convert, late, ...OWN })
+  }
+  if (isNested && !converted && !args?.try && hasNoLimit(options)) {
+    defer(send)
+    await await undefined // the callers need two microtasks to begin waiting for this function
+    if (!isSent) send(whileBlocked(core, options))
+  }
+  send()
   if (origin) outcome.then(granted => origin.waited(granted ? 'acquired' : 'taken'), error => origin.waited(nameOf(error)))
   const grant = await outcome
   if (!grant) return null
@@ -337,6 +350,8 @@ async function acquire (client, name, args, options, how = {}) {
   }
   return grant
 }
+
+const hasNoLimit = options => ['wait', 'timeout', 'timeout_ms', 'signal', 'guard'].every(name => options?.[name] === undefined)
 
 /** The application's own call of any function. */
 async function acquireAny (client, name, args, allOptions) {

@@ -5,6 +5,7 @@
 'use strict'
 
 const { AsyncLocalStorage } = require('./node').async_hooks
+const { awaitingBlocks, countPromises } = require('./awaiting')
 const { createError } = require('./errors')
 const { getCore, holding, reference } = require('./symbols')
 
@@ -17,10 +18,14 @@ const NONE = []
 const storage = new AsyncLocalStorage()
 const fences = () => storage.getStore() ?? NONE
 let effective = 0 // the fences that guard writes, or may have to fail them
+let stopCounting = () => {}
+let begun = 0
 
 /** Before Node.js 24, an enabled storage slows down every promise of the process. The next block enables it again. */
 function retireFence () {
-  if (--effective === 0) storage.disable()
+  if (--effective > 0) return
+  storage.disable()
+  stopCounting()
 }
 
 /** The fence of a lost grant stays effective for as long as a task of its block can reach it. */
@@ -30,11 +35,15 @@ const lostFences = new FinalizationRegistry(retireFence)
 class Fence {
   /** Whether the block has ended, or has released its grant. Only a loss still fails the writes. */
   isLifted = false
+  /** See awaiting.js. */
+  pending = 0
+  deferred = null
+  frameName = `block${++begun}`
   #grant
 
   constructor (grant) {
     this.#grant = grant
-    effective++
+    if (effective++ === 0) stopCounting = countPromises(() => fences().at(-1))
   }
 
   /** After an upgrade or a downgrade, the new grant guards in place of the old one. */
@@ -43,12 +52,15 @@ class Fence {
     return this.#grant
   }
 
-  async run (work) {
-    try {
-      return await storage.run([...fences().filter(fence => !fence.isLifted || fence.grant.loss), this], work)
-    } finally {
-      this.isLifted = true
+  run (work) {
+    const block = async () => {
+      try {
+        return await storage.run([...fences().filter(fence => !fence.isLifted || fence.grant.loss), this], work)
+      } finally {
+        this.isLifted = true
+      }
     }
+    return Object.defineProperty(block, 'name', { value: this.frameName })()
   }
 
   /** The release has shown whether the grant was lost. A closed client fails its writes by itself. */
@@ -83,6 +95,31 @@ function enclosingGrants (core) {
     if (!isLifted) grants.push(grant)
   }
   return grants
+}
+
+/** Makes the request that the caller's blocks hold back, so that their calls keep their order. */
+function sendDeferred () {
+  for (const fence of fences()) {
+    const send = fence.deferred
+    fence.deferred = null
+    send?.()
+  }
+}
+
+/** `send` runs before the next request of the caller's block, if there is one. */
+function defer (send) {
+  sendDeferred()
+  fences().at(-1).deferred = send
+}
+
+/** As a guard: the caller cannot release the grants of the guards after it. */
+const BLOCKED = { token: 0, [reference]: () => ({ path: '/' }) }
+
+/** Returns the options that tell the leader which grants stay held while the calling async function waits. */
+function whileBlocked (core, options) {
+  const grants = awaitingBlocks(fences()).filter(({ grant, isLifted }) => !isLifted && grant.held).map(fence => fence.grant)
+    .filter(grant => grant.client[getCore]() === core)
+  return grants.length > 0 ? { ...options, guard: [BLOCKED, ...grants] } : options
 }
 
 /** The servers keep a grant for a short time after the client has reported its loss. */
@@ -127,4 +164,6 @@ function guardsOf (core, options, isOwn) {
   return nodes.length > 0 ? nodes : undefined
 }
 
-module.exports = { Fence, UNGUARDED, enclosingGrants, enclosingHoldings, guardsOf, lift, outsideBlocks }
+module.exports = {
+  Fence, UNGUARDED, defer, enclosingGrants, enclosingHoldings, guardsOf, lift, outsideBlocks, sendDeferred, whileBlocked
+}

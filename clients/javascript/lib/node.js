@@ -15,7 +15,8 @@ const load = () => ({
   timers: require('node:timers'),
   tls: require('node:tls'),
   url: require('node:url'),
-  util: require('node:util')
+  util: require('node:util'),
+  v8: require('node:v8')
 })
 
 /** @type {ReturnType<typeof load>} */

@@ -18,9 +18,9 @@ from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
 from .cancel import CancelScope
 from .client import Client, Pending
-from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Error, Forked,
-                     GuardFailed, LockLost, NodeExists, NoNode, NotEmpty, NotPermitted, Refused,
-                     SessionExpired, Timeout, TooLarge, Unavailable)
+from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Deadlock, Error,
+                     Forked, GuardFailed, LockLost, NodeExists, NoNode, NotEmpty, NotPermitted,
+                     Refused, SessionExpired, Timeout, TooLarge, Unavailable)
 from .grants import Claim, Grant, LoopTerm, Membership, Partition, ReadLock, Term, WriteLock
 from .mirrors import AsyncMirror, Mirror
 from .mutexes import AsyncMutex, Mutex
@@ -45,5 +45,5 @@ __all__ = [
     "AsyncMirror", "Mirror", "MirrorNode", "MirrorStats",
     "AsyncMutex", "AsyncRegistration", "LoopStatus", "MemberState", "Mutex", "Registration",
     "Status", "HoldEvent", "LossEvent", "RequestEvent", "TelemetryEvent", "WaitEvent",
-    "UNGUARDED", "AsyncPartition", "Partition",
+    "UNGUARDED", "Deadlock", "AsyncPartition", "Partition",
 ]

@@ -64,9 +64,15 @@ class BaseClient:
         return _guards.resolve(self, self._prefix, guard)
 
     def _acquiring(self, operation: ops.Operation[T]) -> ops.Operation[T]:
-        """An acquisition has no guard, because a block's task may wait for the block's own lock."""
+        """An acquisition lacks the usual guards, because a block's task may wait for its lock."""
         _guards.enclosing(self)
         return operation
+
+    def _waiting(self, function: str, args: Any, wait: Optional[float],
+                 release: str = "") -> ops.Operation[Hold]:
+        """The operation starts in the thread or task that waits for it."""
+        blocked = _guards.of_blocked_caller(self) if wait is None else ()
+        return (yield from ops.acquire(function, args, wait, release, guard=blocked))
 
     def _read_request(self, method: str, args: Sequence[Any], options: Dict[str, Any],
                       timeout: Optional[float]) -> Request:
@@ -190,7 +196,7 @@ class BaseGrant:
             self._exited(block)
             raise
         hold.is_used = True
-        return Fence(self)
+        return Fence(self, block.owner)
 
     def _exited(self, block: Block) -> None:
         self._hold.blocks.remove(block)

@@ -7,16 +7,19 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import enum
+import threading
 from typing import TYPE_CHECKING, Any, Dict, List, Optional, Protocol, Sequence, Tuple, Union
 
 from ._core.grants import Hold
 from ._core.prefix import Prefix
+from .cancel import active_scopes
 from .errors import Error, make_error
 
 if TYPE_CHECKING:
     from ._base import BaseGrant
 
 IMPOSSIBLE_TOKEN = (1 << 63) - 1
+BLOCKED = ("/", 0)  # as a guard: the caller cannot release the grants of the guards after it
 
 
 class HasToken(Protocol):
@@ -48,7 +51,8 @@ BARE: Nodes = []  # recognized by identity: the application has given no guard, 
 class Fence:
     """Makes a grant guard the caller's writes, until `remove`."""
 
-    def __init__(self, grant: Optional[BaseGrant]) -> None:
+    def __init__(self, grant: Optional[BaseGrant], owner: object = None) -> None:
+        self.owner = owner  # the thread or task of a block
         self.grant = grant  # None while an acquisition is pending
         if grant:
             grant._hold.is_loose = False
@@ -112,6 +116,33 @@ def enclosing(client: object) -> List[Hold]:
         if not fence.is_lifted:
             holds.append(hold)
     return holds
+
+
+def of_blocked_caller(client: object) -> Nodes:
+    """Returns the guards that tell the leader which grants stay held during an unlimited wait."""
+    if not _fences.get() or active_scopes.get():
+        return ()
+    task = _current_task()
+    owners = (threading.get_ident(), task) if task else (threading.get_ident(),)
+    held = enclosing(client)
+    nodes = [(path, hold.token) for fence in _fences.get() if fence.owner in owners
+             for hold in held if hold is fence.hold() for path in hold.paths]
+    if not nodes or task and _may_time_out(task):
+        return ()
+    return [BLOCKED, *dict.fromkeys(nodes)]
+
+
+def _may_time_out(task: Any) -> bool:
+    """Whether a timer may cancel the task, as in `asyncio.timeout`. There is no public way to ask."""
+    timers = getattr(task.get_loop(), "_scheduled", None)
+    if timers is None:
+        return True
+    for timer in timers:
+        target = getattr(getattr(timer, "_callback", None), "__self__", None)
+        if any(each is task for each in (target, getattr(target, "_task", None),
+                                         getattr(target, "_host_task", None))):
+            return True
+    return False
 
 
 def _current_task() -> object:

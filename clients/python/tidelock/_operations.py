@@ -242,8 +242,8 @@ def query(function: str, args: Any, until: Optional[float]) -> Operation[Any]:
 
 
 def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
-            opens_session: bool = False) -> Operation[Hold]:
-    request = _waiting_call(function, args, wait)
+            opens_session: bool = False, guard: Nodes = ()) -> Operation[Hold]:
+    request = _waiting_call(function, args, wait, guard)
     request.opens_session = opens_session
     hold = yield from _hold(request, release)
     if not hold:

@@ -185,7 +185,7 @@ class AsyncClient(BaseClient):
         the grant reports that before another client can acquire it.
         """
         args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
-        return acquisition(self, AsyncGrant, ops.acquire("lock.acquire", args, wait))
+        return acquisition(self, AsyncGrant, self._waiting("lock.acquire", args, wait))
 
     @must_be_awaited
     async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
@@ -204,7 +204,7 @@ class AsyncClient(BaseClient):
         The grant is lost when any of them is. As a guard, it covers them all.
         """
         args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
-        return acquisition(self, AsyncGrant, ops.acquire("lock.acquire_all", args, wait))
+        return acquisition(self, AsyncGrant, self._waiting("lock.acquire_all", args, wait))
 
     @must_be_awaited
     async def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
@@ -219,7 +219,7 @@ class AsyncClient(BaseClient):
                   reentrant: bool = False) -> Acquisition[AsyncReadLock]:
         """Waits for shared access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return acquisition(self, AsyncReadLock, ops.acquire("rwlock.read", args, wait))
+        return acquisition(self, AsyncReadLock, self._waiting("rwlock.read", args, wait))
 
     @must_be_awaited
     async def try_read_lock(self, path: str, *, reentrant: bool = False,
@@ -233,7 +233,7 @@ class AsyncClient(BaseClient):
                    reentrant: bool = False) -> Acquisition[AsyncWriteLock]:
         """Waits for exclusive access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return acquisition(self, AsyncWriteLock, ops.acquire("rwlock.write", args, wait))
+        return acquisition(self, AsyncWriteLock, self._waiting("rwlock.write", args, wait))
 
     @must_be_awaited
     async def try_write_lock(self, path: str, *, reentrant: bool = False,
@@ -247,7 +247,7 @@ class AsyncClient(BaseClient):
                   wait: Optional[float] = None) -> Acquisition[AsyncGrant]:
         """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
         args = ops.semaphore_args(self._full(path), limit, weight)
-        return acquisition(self, AsyncGrant, ops.acquire("semaphore.acquire", args, wait))
+        return acquisition(self, AsyncGrant, self._waiting("semaphore.acquire", args, wait))
 
     @must_be_awaited
     async def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
@@ -263,7 +263,7 @@ class AsyncClient(BaseClient):
              wait: Optional[float] = None) -> Acquisition[AsyncTerm]:
         """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
         args = {"path": self._full(path), "value": value}
-        return acquisition(self, AsyncTerm, ops.acquire("election.campaign", args, wait))
+        return acquisition(self, AsyncTerm, self._waiting("election.campaign", args, wait))
 
     @must_be_awaited
     async def try_lead(self, path: str, value: Optional[str] = None, *,
@@ -386,7 +386,7 @@ class AsyncClient(BaseClient):
         For any other function that returns ``{path, token}``, name its `release` function.
         """
         return acquisition(self, AsyncGrant,
-                           ops.acquire(function, self._checked(args), wait, release))
+                           self._waiting(function, self._checked(args), wait, release))
 
     @must_be_awaited
     async def try_acquire(self, function: str, args: Optional[Dict[str, Any]] = None, *,

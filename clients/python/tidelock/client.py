@@ -201,7 +201,7 @@ class Client(BaseClient):
         the grant reports that before another client can acquire it.
         """
         args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
-        return Grant(self, self._acquire(ops.acquire("lock.acquire", args, wait)))
+        return Grant(self, self._acquire(self._waiting("lock.acquire", args, wait)))
 
     def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                  max_hold: Optional[float] = None,
@@ -218,7 +218,7 @@ class Client(BaseClient):
         The grant is lost when any of them is. As a guard, it covers them all.
         """
         args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
-        return Grant(self, self._acquire(ops.acquire("lock.acquire_all", args, wait)))
+        return Grant(self, self._acquire(self._waiting("lock.acquire_all", args, wait)))
 
     def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                      max_hold: Optional[float] = None,
@@ -232,7 +232,7 @@ class Client(BaseClient):
                   reentrant: bool = False) -> ReadLock:
         """Waits for shared access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return ReadLock(self, self._acquire(ops.acquire("rwlock.read", args, wait)))
+        return ReadLock(self, self._acquire(self._waiting("rwlock.read", args, wait)))
 
     def try_read_lock(self, path: str, *, reentrant: bool = False,
                       timeout: Optional[float] = None) -> Optional[ReadLock]:
@@ -245,7 +245,7 @@ class Client(BaseClient):
                    reentrant: bool = False) -> WriteLock:
         """Waits for exclusive access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return WriteLock(self, self._acquire(ops.acquire("rwlock.write", args, wait)))
+        return WriteLock(self, self._acquire(self._waiting("rwlock.write", args, wait)))
 
     def try_write_lock(self, path: str, *, reentrant: bool = False,
                        timeout: Optional[float] = None) -> Optional[WriteLock]:
@@ -258,7 +258,7 @@ class Client(BaseClient):
                   wait: Optional[float] = None) -> Grant:
         """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
         args = ops.semaphore_args(self._full(path), limit, weight)
-        return Grant(self, self._acquire(ops.acquire("semaphore.acquire", args, wait)))
+        return Grant(self, self._acquire(self._waiting("semaphore.acquire", args, wait)))
 
     def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
                       timeout: Optional[float] = None) -> Optional[Grant]:
@@ -272,7 +272,7 @@ class Client(BaseClient):
     def lead(self, path: str, value: Optional[str] = None, wait: Optional[float] = None) -> Term:
         """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
         args = {"path": self._full(path), "value": value}
-        return Term(self, self._acquire(ops.acquire("election.campaign", args, wait)))
+        return Term(self, self._acquire(self._waiting("election.campaign", args, wait)))
 
     def try_lead(self, path: str, value: Optional[str] = None, *,
                  timeout: Optional[float] = None) -> Optional[Term]:
@@ -385,7 +385,7 @@ class Client(BaseClient):
 
         For any other function that returns ``{path, token}``, name its `release` function.
         """
-        hold = self._acquire(ops.acquire(function, self._checked(args), wait, release))
+        hold = self._acquire(self._waiting(function, self._checked(args), wait, release))
         return Grant(self, hold)
 
     def try_acquire(self, function: str, args: Optional[Dict[str, Any]] = None, *,

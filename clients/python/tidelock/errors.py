@@ -67,6 +67,10 @@ class Cancelled(Error):
     """The call was cancelled."""
 
 
+class Deadlock(Error):
+    """The call waited in a cycle of locks, which the message names. Leave the blocks and retry."""
+
+
 class Refused(Error):
     """A recipe rejected the call."""
 
@@ -124,6 +128,7 @@ _CLASSES: Dict[str, Type[Error]] = {
     "session_expired": SessionExpired,
     "timeout": Timeout,
     "cancelled": Cancelled,
+    "deadlock": Deadlock,
     "refused": Refused,
     "too_large": TooLarge,
     "closed": Closed,

@@ -226,7 +226,7 @@ static int call_wait_for_room(struct resolver *r, struct parked_call *c, size_t 
     return call_wait(r, c, false);
 }
 
-static int call_succeed(struct resolver *r, struct parked_call *c, bool *good)
+static int call_succeed(struct resolver *r, struct parked_call *c, const struct request *q, bool *good)
 {
     const size_t result_bytes = r->out.value.len + RESULT_HEADER_BYTES;
     struct result result = { .index = -1 };
@@ -235,6 +235,8 @@ static int call_succeed(struct resolver *r, struct parked_call *c, bool *good)
     if (c->has_record) call_record_delete(r, &c->asker);
     if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);
     *good = txn_answer(r, &c->asker, &result);
+    if (*good && r->out.is_grant) r->hooks->granted(r, c, q);
+    if (*good) c->wants_grant = false;
     return 0;
 }
 
@@ -251,8 +253,9 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     if (r->out.outcome != SCRIPT_ERROR && txn_put_off_for_recall(r)) return ERR_PENDING;
     switch (r->out.outcome) {
     case SCRIPT_DONE:
-        return call_succeed(r, c, good);
+        return call_succeed(r, c, q, good);
     case SCRIPT_WAIT:
+        c->wants_grant = r->out.is_grant;
         if (!call_has_waited(c)) c->knows_queues = !call_is_built_in(r, q);
         return call_wait(r, c, r->out.has_cancel);
     case SCRIPT_ERROR:
@@ -330,6 +333,13 @@ static void call_mark_withdrawn(struct resolver *r, struct parked_call *c, int c
     call_due_changed(r, c);
     watches_drop(r, c);
     work_remove(&c->work);
+}
+
+void call_fail_soon(struct resolver *r, struct parked_call *c, int code, struct bytes detail)
+{
+    result_put_message(&c->why, code, detail);
+    call_mark_withdrawn(r, c, code);
+    call_ready(r, c);
 }
 
 /* Withdraws the call now, or in a later turn. Its function does not run again in between. */

@@ -38,11 +38,14 @@ struct parked_call {
     bool recorded;         /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
+    bool wants_grant;       /* its function declares one, and has not returned yet */
+    bool has_guards;
     bool has_few_paths;     /* valid while it has watches */
     bool has_record;        /* call_records.h */
     bool knows_queues;      /* `queue_notes` is complete: queue_entries.h */
     struct buf queue_notes; /* its notes and entries: queue_entries.c */
     int withdrawn;          /* its result, once its cleanup has had its turn; or 0 */
+    struct buf why;         /* the message of that result; mostly empty */
     size_t result_bytes;    /* of the result for which it awaits room; or 0 */
     struct buf sources;     /* as in struct script_call */
     uint32_t tries;         /* that were put off since it was woken */
@@ -131,6 +134,8 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
 /* Withdraws the waiting call that has the asker's seq. */
 void call_abandon(struct resolver *r, const struct asker *a);
+/* Withdraws the waiting call with this error, in its next turn. */
+void call_fail_soon(struct resolver *r, struct parked_call *c, int code, struct bytes detail);
 /* Makes a call wait like `saved`, whose pointers mean nothing, without running it: wait_probe.c. */
 struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
                                 struct bytes request);

@@ -302,6 +302,7 @@ static void lane_empty(struct resolver *r, struct lane *lane, bool answers)
         struct parked_call *c = LIST_FIRST(&lane->calls, struct parked_call, by_lane);
 
         if (answers) call_answer_expired(r, c);
+        else c->wants_grant = false; /* it goes on waiting, at the next leader */
         call_drop(r, c);
     }
     while (!list_empty(&lane->helds)) {

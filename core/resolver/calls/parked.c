@@ -73,6 +73,7 @@ void call_due_changed(struct resolver *r, struct parked_call *c)
 
 void call_drop(struct resolver *r, struct parked_call *c)
 {
+    if (c->waits && c->wants_grant) r->hooks->wait_abandoned(r, c);
     recalls_after_turn(r, writer_of(c), false, false);
     watches_drop(r, c);
     deadlines_remove(&r->calls->deadlines, &c->due);
@@ -80,6 +81,7 @@ void call_drop(struct resolver *r, struct parked_call *c)
     if (c->waits) leave_lane(r, c);
     buf_fini(&c->until_gone);
     buf_fini(&c->sources);
+    buf_fini(&c->why);
     buf_fini(&c->queue_notes);
     free(c);
 }
@@ -138,6 +140,7 @@ void call_register(struct resolver *r, struct parked_call *c)
     c->asker_len = c->request.len;
     origin_add(r, c->asker.origin, c->asker_len);
     c->recipe = q.recipe;
+    c->has_guards = q.wants_count > 0;
     c->deadline_ms = ms_from_now(r, q.timeout_ms);
 }
 

@@ -45,6 +45,8 @@ struct asker {
     uint64_t began; /* zxid of the first commit of a call that waited before; else 0 */
 };
 
+struct parked_call;
+
 /* The only calls from a subject to a later one. resolver.c provides them. */
 struct resolver_hooks {
     /* After a transaction has reached the pending state. */
@@ -56,6 +58,9 @@ struct resolver_hooks {
                    struct bytes request);
     /* Every want of a call is a guard that passes. Otherwise the call is rejected. */
     bool (*guards_pass)(struct resolver *r, const struct asker *a, const struct request *q);
+    /* A function that declares a grant has committed its result, which is in r->out. */
+    void (*granted)(struct resolver *r, const struct parked_call *c, const struct request *q);
+    void (*wait_abandoned)(struct resolver *r, const struct parked_call *c); /* for a grant */
     uint32_t (*waiting_calls)(const struct resolver *r, uint64_t session);
 };
 
@@ -78,6 +83,7 @@ struct resolver {
     struct mirror_recalls *mirrors;
     struct triggers *triggers;
     struct calls *calls;
+    struct locks *locks;
     struct sessions *sessions;
     struct deployments *deployments;
     struct acl_upgrade *acl_upgrade;

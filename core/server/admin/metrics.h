@@ -156,6 +156,15 @@
     M(GAUGE, waiting_calls, "",                                                            \
       "Number of recipe calls that are waiting, for example for a lock. Only the leader "  \
       "reports this metric.")                                                              \
+    M(HISTOGRAM, lock_wait_seconds, "kind",                                                \
+      "Time that calls waited for a grant at this leader, to the millisecond. The `kind` " \
+      "is `lock`, `rwlock`, `semaphore`, `election`, `queue` or `other`.")                 \
+    M(HISTOGRAM, lock_hold_seconds, "kind",                                                \
+      "Time for which grants were held, if they ended at this leader.")                    \
+    M(COUNTER, deadlocks, "", "Calls that this server has failed with `deadlock`.")        \
+    M(GAUGE, possible_deadlocks, "",                                                       \
+      "Cycles of sessions that wait for each other's locks, in which no call is failed. "  \
+      "`tidelock locks` shows them. Only the leader counts them.")                         \
     M(GAUGE, clock_offset_seconds, "",                                                     \
       "Offset of this machine's clock from the other servers' clocks. A positive value "   \
       "means that this machine's clock is ahead.")                                         \

@@ -4,6 +4,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"
+#include "core/resolver/locks.h"
 #include "core/resolver/background.h"
 #include "core/resolver/timer_failures.h"
 #include "core/server/admin/admin.h"
@@ -318,6 +319,24 @@ static void put_history(struct metrics_out *o, const struct admin *a)
         put(o, now_ms > since_ms ? (uint64_t) (now_ms - since_ms) / 1000 : 0);
 }
 
+static const struct lock_totals *lock_totals(const struct admin *a)
+{
+    return resolver_lock_totals(driver_resolver(a->driver));
+}
+
+static void put_lock_times(struct metrics_out *o, const struct lock_times by_kind[LOCK_KINDS])
+{
+    for (size_t kind = 0; kind < LOCK_KINDS; kind++) {
+        struct counter_times times = { .sum_us = by_kind[kind].sum_ms * 1000 };
+        char label[32];
+
+        static_assert(sizeof times.counts == sizeof by_kind->counts, "the buckets are the same");
+        memcpy(times.counts, by_kind[kind].counts, sizeof times.counts);
+        snprintf(label, sizeof label, "kind=\"%s\"", lock_kind_name(kind));
+        metrics_put_times(o, &times, label);
+    }
+}
+
 void metrics_value(struct metrics_out *o, const struct admin *a)
 {
     const struct replica_status r = driver_status(a->driver);
@@ -443,6 +462,14 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_waiting_calls:
         if (r.serving) put(o, r.waiting_calls);
         return;
+    case METRIC_lock_wait_seconds:
+        return put_lock_times(o, lock_totals(a)->wait);
+    case METRIC_lock_hold_seconds:
+        return put_lock_times(o, lock_totals(a)->hold);
+    case METRIC_deadlocks:
+        return put(o, lock_totals(a)->deadlocks);
+    case METRIC_possible_deadlocks:
+        return put(o, lock_totals(a)->possible_deadlocks);
     case METRIC_clock_offset_seconds:
         return metrics_put(o, (double) clock_faults().off_ms / 1000, NULL);
     case METRIC_has_backup:

@@ -279,7 +279,6 @@ void dispatch_about(struct job *j, struct bytes about)
     about = utf8_head(about, sizeof j->about);
     j->about_len = (uint32_t) about.len;
     memcpy(j->about, about.ptr, j->about_len);
-    hot_paths_note(&j->conn->service->busy, about, uv_now(j->conn->service->loop));
 }
 
 /* It shows nothing that another request changes, and must not wait for one that hangs. */

@@ -35,6 +35,12 @@ struct hot_paths {
     struct hot_paths_window windows[2];
 };
 
+/* Whether the next hot_paths_note() looks at its path. */
+static inline bool hot_paths_samples_next(const struct hot_paths *b)
+{
+    return b->asked % HOT_PATHS_SAMPLE == 0;
+}
+
 /* Counts a request. `about` is its subject, usually a path, and may be truncated. */
 void hot_paths_note(struct hot_paths *b, struct bytes about, uint64_t now_ms);
 /* Returns the last complete window, or the current window if none is complete yet. */

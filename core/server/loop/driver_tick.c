@@ -122,6 +122,7 @@ void driver_on_tick(uv_timer_t *timer)
         peers_flush(d->peers); /* a heartbeat does not wait for the clients' turn */
         tell_leaderless(d, time);
         say_timer_failures(driver_resolver(d));
+        say_deadlocks(driver_resolver(d));
     }
     flush_when_due(d, time.now_ms);
     trim_log(d);

@@ -1,7 +1,9 @@
 #include "core/server/loop/say.h"
 
 #include "core/base/errors.h"
+#include "core/base/escape.h"
 #include "core/base/log.h"
+#include "core/resolver/locks.h"
 #include "core/resolver/timer_failures.h"
 
 void say_role(const struct replica_status *s)
@@ -39,6 +41,21 @@ void say_timer_failures(struct resolver *resolver)
                  "error=%s failures=%llu",
                  f.function, error_name(f.code), (unsigned long long) f.failures);
     }
+}
+
+void say_deadlocks(struct resolver *resolver)
+{
+    struct buf cycle = { 0 };
+    bool is_certain;
+
+    if (!resolver_take_deadlock(resolver, &is_certain, &cycle)) return; /* one line in each tick */
+    for (size_t i = 0; i < cycle.len; i++) {
+        if (cycle.ptr[i] == '"') cycle.ptr[i] = '\''; /* a path must not end the field */
+    }
+    log_line(LOG_WARN, "recipes", "msg=\"%s\" cycle=\"%s\"",
+             is_certain ? "failed a call to end a deadlock" : "possible deadlock",
+             escape_text(buf_bytes(&cycle)).text);
+    buf_fini(&cycle);
 }
 
 void say_members(const struct roster *roster)

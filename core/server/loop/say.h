@@ -9,6 +9,7 @@ void say_role(const struct replica_status *s);
 void say_leaderless(void);
 void say_migration(bool is_needed, uint32_t level);
 void say_timer_failures(struct resolver *resolver);
+void say_deadlocks(struct resolver *resolver);
 void say_members(const struct roster *roster);
 void say_other_level(uint32_t node); /* that server said so, and this one stops */
 void say_recovered(const struct log_recovered *recovered);

@@ -50,6 +50,75 @@ def why_names_who_holds_a_lock_and_who_waits() -> None:
     same(command("why", "/nobody").returncode, 4, "the status for no node")
 
 
+def listed(*words: str) -> Any:
+    return json.loads(command("locks", *words, "-o", "json").stdout)
+
+
+def wait_in(session: Session, path: str, **options: Any) -> None:
+    session.seq += 1
+    session.connection.send("call", "lock.acquire", {"path": path}, session=session.id,
+                            seq=session.seq, **options)
+
+
+@rule
+def locks_ranks_by_waiting_time_and_selects_a_client() -> None:
+    third = named("third@w1:3", cluster.addresses[2])
+    third.write("call", "rwlock.read", {"path": "/locks/quiet"})
+    wait_in(third, "/locks/report")
+    wait_for(lambda: listed()["locks"][0]["waiter_count"] == 2, "both wait")
+    first, second = listed()["locks"]
+    same((first["path"], second["path"]), ("/locks/report", "/locks/quiet"), "the order")
+    same([each["client"] for each in first["waiters"]], ["cron@host-2:77", "third@w1:3"], "waiters")
+    same(json.loads(command("why", "/locks/report", "-o", "json").stdout)["lock"]["waiters"],
+         first["waiters"], "why has the same data")
+    same([each["path"] for each in listed("--client", "billing")["locks"]], ["/locks/report"],
+         "one client's locks")
+    assert "read for" in command("locks", "/locks/quiet").stdout
+    assert "/locks/report" in command("top", "--by", "locks").stdout
+    same(command("session", "end", str(third.id)).returncode, 0, "session end")
+
+
+@rule
+def why_knows_configurations_own_locks_and_free_locks_with_waiters() -> None:
+    command("config", "put", "/settings", "1")
+    assert "/settings is a configuration" in command("why", "/settings").stdout
+    one = named("own@w1:4", cluster.addresses[0])
+    one.write("create", "/tidelock/recipes/desk", b"""return { about = { sit = { grant = {} } },
+        sit = function(tx, args) return tx:grant(args.path .. "/seat") end }""", parents=True)
+    one.write("call", "desk.sit", {"path": "/desk"})
+    text = command("why", "/desk").stdout
+    assert "/desk is a grant of desk.sit\nheld for" in text and "own@w1:4" in text, text
+    one.write("call", "lock.acquire", {"path": "/all/a"})
+    one.connection.send("call", "lock.acquire_all", {"paths": ["/all/a", "/all/b"]},
+                        session=one.id, seq=one.seq + 1)
+    wait_for(lambda: "is a lock\nnot held\n1 waiting" in command("why", "/all/b").stdout,
+             "the free lock has a waiter")
+    same(command("session", "end", str(one.id)).returncode, 0, "session end")
+
+
+@rule
+def a_cycle_of_plain_sessions_is_reported_and_nobody_is_failed() -> None:
+    pair = [named("pair@w1:%d" % i, cluster.addresses[i]) for i in range(2)]
+    for i, session in enumerate(pair):
+        session.write("call", "lock.acquire", {"path": "/cycle/%d" % i})
+    for i, session in enumerate(pair):
+        wait_in(session, "/cycle/%d" % (1 - i))
+    wait_for(lambda: "possible deadlock" in command("locks", "/cycle").stdout, "locks reports it")
+    assert "possible deadlock: session" in command("doctor").stdout
+    same([each["waiter_count"] for each in listed("/cycle")["locks"]], [1, 1], "both still wait")
+    same(command("session", "end", str(pair[0].id)).returncode, 0, "session end")
+    wait_for(lambda: not listed("/cycle")["deadlocks"], "the report ends")
+
+
+@rule
+def top_counts_a_recipe_call_for_its_path() -> None:
+    def is_counted() -> bool:
+        for _ in range(32):
+            holder.connection.call("query", "lock.holder", {"path": "/hot/lock"})
+        return "/hot/lock" in command("top", "--by", "paths").stdout
+    wait_for(is_counted, "the path appears")
+
+
 @rule
 def top_names_who_asks_most() -> None:
     over = threading.Event()

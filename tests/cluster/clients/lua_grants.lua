@@ -50,6 +50,17 @@ rule("a block raises a loss that the application has not seen", function()
   block(true)
 end)
 
+rule("a block that requests its own lock gets a deadlock", function()
+  local function twice(client)
+    assert(client:lock("/twice")):use(function()
+      local lock <const>, err <const> = client:lock("/twice")
+      assert(not lock and err.code == "deadlock" and err.message:find("/twice"), err)
+    end)
+  end
+  twice(other)
+  run(function() twice(c) end)
+end)
+
 rule("a coroutine that fails or is closed gives back its lock", function()
   local failing <const> = start(function()
     local _ <close> = assert(c:lock("/failed"))

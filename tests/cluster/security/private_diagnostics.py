@@ -72,6 +72,15 @@ def a_monitor_sees_holders_and_waiting_calls_but_only_readable_paths() -> None:
         clients[0].write("call", "lock.acquire", {"path": path})
         waiter.connection.send("call", "lock.acquire", {"path": path}, session=waiter.id, seq=1)
     wait_for(lambda: len(root.call("recipe.waiting")["calls"]) == 2, "both wait")
+    check(method("lock.list"), "/public/lock", "(hidden)")
+    assert "1 waiting" in cluster.cli("why", "/s3cret/lock", user="oncall")[1]
+    cluster.add_user("job", "lock /public")
+    assert "1 waiting" in cluster.cli("why", "/public/lock", user="job")[1]
+    same([cluster.cli("why", "/s3cret/lock", user=name)[0] != 0 for name in ("job", "web")],
+         [True, True], "other users may not ask")
+    for name, paths in (("job", ["/public/lock"]), ("web", [])):
+        with cluster.connect(name) as client:
+            same([lock["path"] for lock in client.call("lock.list")["locks"]], paths, name)
     for report in (method("recipe.waiting"), page("/api/waiting"), page("/api/holds")):
         check(report, "(hidden)", "/public/lock")
     with cluster.connect("oncall") as oncall:

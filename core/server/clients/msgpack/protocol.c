@@ -14,6 +14,7 @@
 #include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/hello.h"
 #include "core/server/clients/msgpack/inspect.h"
+#include "core/server/clients/msgpack/locks.h"
 #include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/notifications.h"
@@ -184,7 +185,7 @@ static bool is_listing(enum method method)
 {
     return method == METHOD_CLIENT_LIST || method == METHOD_SESSION_LIST ||
            method == METHOD_RECIPE_STATS || method == METHOD_RECIPE_WAITING ||
-           method == METHOD_RECIPE_LOG;
+           method == METHOD_RECIPE_LOG || method == METHOD_LOCK_LIST;
 }
 
 /* Answers the methods that touch no state. They are not ordered with other requests. */
@@ -225,6 +226,8 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
         greet_recipe_stats(c, m->msgid, out);
     } else if (m->method == METHOD_RECIPE_WAITING) {
         inspect_waiting(c, m->msgid, out);
+    } else if (m->method == METHOD_LOCK_LIST) {
+        locks_answer(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_RECIPE_LOG) {
         inspect_log(c, m->msgid, out);
     } else if (m->method == METHOD_USER_REFUSED) {
@@ -265,6 +268,18 @@ static bool seq_of(const struct rpc_message *m, struct request *r)
     return r->session != 0 && r->seq != 0;
 }
 
+/* A recipe call counts for the `path` in its arguments, or for the first of its `paths`. */
+static void note_path(struct service *s, const msgpack_object *params, struct bytes about)
+{
+    if (hot_paths_samples_next(&s->busy) && about.ptr[0] != '/' && params->via.array.size > 1) {
+        const msgpack_object *args = &params->via.array.ptr[1], *list = rpc_member(args, "paths");
+        const bool has_list = list != NULL && list->type == MSGPACK_OBJECT_ARRAY && list->via.array.size > 0;
+
+        about = rpc_bytes(has_list ? list->via.array.ptr : rpc_member(args, "path"));
+    }
+    hot_paths_note(&s->busy, about, uv_now(s->loop));
+}
+
 /* Records the request's target for diagnostics: the path or function name in its first
  * argument. For a multi, the target is the path of the first operation. */
 static void tell_about(struct job *j, const msgpack_object *params)
@@ -275,7 +290,9 @@ static void tell_about(struct job *j, const msgpack_object *params)
     for (int depth = 0; at->type == MSGPACK_OBJECT_ARRAY && at->via.array.size > 0; depth++)
         at = &at->via.array.ptr[depth == 0 || at->via.array.size == 1 ? 0 : 1];
     const struct bytes about = rpc_bytes(at);
-    if (about.len > 0) dispatch_about(j, about);
+    if (about.len == 0) return;
+    dispatch_about(j, about);
+    note_path(j->conn->service, params, about);
 }
 
 /* Creates and dispatches the job for a request. `code` is nonzero if the request has already

@@ -201,6 +201,7 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
     case METHOD_RECIPE_STATS:
     case METHOD_RECIPE_WAITING:
     case METHOD_RECIPE_LOG:
+    case METHOD_LOCK_LIST:
     case METHOD_USER_REFUSED:
     case METHOD_CERTIFICATES:
     case METHOD_BACKUP_READ:

@@ -63,7 +63,8 @@ public class Acquirable<G extends Tidelock.Grant> {
      */
     public final G acquire(Duration wait) {
         scope().check();
-        return worked(required(run(calls, request(args, wait))));
+        var options = wait == null ? scope().whileBlocked() : Calls.waiting(wait);
+        return worked(required(run(calls, Request.call(function, args, options).acquiring(kind))));
     }
 
     /** {@return the grant, or nothing if the caller would have to wait for it} */

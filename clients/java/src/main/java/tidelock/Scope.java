@@ -131,6 +131,24 @@ final class Scope {
         prune().forEach(Entry::guards);
     }
 
+    /**
+     * Returns the options of an unlimited wait. They tell the leader which grants stay held meanwhile: those of the
+     * thread's own blocks. The guard of the root node announces them.
+     */
+    Map<String, Object> whileBlocked() {
+        var guards = new ArrayList<Object>();
+        for (Entry entry : prune()) {
+            if (entry.isBlock && entry.thread == Thread.currentThread() && entry.guards()) {
+                entry.grant.hold.paths.forEach(path -> guards.add(new Guard(entry.grant, path)));
+            }
+        }
+        if (guards.isEmpty()) {
+            return Map.of();
+        }
+        guards.add(0, List.of("/", 0L));
+        return Map.of("guard", guards);
+    }
+
     /** Returns the options of a write, with the guards of the calling thread's grants. */
     Map<String, Object> guard(String method, Map<String, Object> options) {
         if (options.containsKey(UNGUARDED)) {

@@ -35,6 +35,7 @@ public class TidelockException extends RuntimeException {
             case "bad_version" -> new BadVersion(name, message, details);
             case "not_empty" -> new NotEmpty(name, message, details);
             case "guard_failed" -> new GuardFailed(name, message, details);
+            case "deadlock" -> new Deadlock(name, message, details);
             case "lock_lost" -> new LockLost(name, message, details);
             case "session_expired", "bad_secret" -> new SessionExpired(name, message, details);
             case "timeout" -> new Timeout(name, message, details);
@@ -104,6 +105,13 @@ public class TidelockException extends RuntimeException {
     /** The grant that guards the write is lost, and nothing was written: {@code guard_failed}. */
     public static final class GuardFailed extends TidelockException {
         private GuardFailed(String name, String message, Object details) {
+            super(name, message, details);
+        }
+    }
+
+    /** The call waited in a cycle of locks, which the message names: {@code deadlock}. */
+    public static final class Deadlock extends TidelockException {
+        private Deadlock(String name, String message, Object details) {
             super(name, message, details);
         }
     }

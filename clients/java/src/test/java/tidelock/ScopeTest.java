@@ -75,6 +75,11 @@ class ScopeTest {
     }
 
     @Test
+    void aBlockThatRequestsItsOwnLockGetsADeadlock(Tidelock client) {
+        assertFails("deadlock", () -> client.lock("/twice").call(() -> client.lock("/twice")));
+    }
+
+    @Test
     void anEmptyGuardIsAnError(Tidelock client) {
         for (Object guard : new Object[] {null, false, List.of(), Collections.singletonList(null)}) {
             Map<String, Object> option = Collections.singletonMap("guard", guard);

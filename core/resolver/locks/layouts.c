@@ -1,0 +1,29 @@
+#include "core/resolver/locks/layouts.h"
+
+#include "core/tree/path.h"
+
+#define SUFFIX(text) { .ptr = (const uint8_t *) (text), .len = sizeof(text) - 1 }
+
+const struct layout LAYOUTS[] = {
+    { SUFFIX("/holder"), false, "lock" },       { SUFFIX("/leader"), false, "election" },
+    { SUFFIX("/writer"), false, "rwlock" },     { SUFFIX("/readers"), true, "rwlock" },
+    { SUFFIX("/holders"), true, "semaphore" },  { SUFFIX("/claims"), true, "queue" },
+    { SUFFIX("/members"), true, "registry" },   { SUFFIX("/leases"), true, "id" },
+    { SUFFIX("/workers"), true, "partitions" },
+};
+const size_t LAYOUTS_COUNT = sizeof LAYOUTS / sizeof *LAYOUTS;
+
+const struct layout *layout_of_node(struct bytes node, struct bytes *lock)
+{
+    for (const struct layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+        const struct bytes at = l->is_directory ? path_parent(node) : node;
+
+        if (at.len <= l->suffix.len) continue;
+        const size_t len = at.len - l->suffix.len;
+
+        if (!bytes_equal(bytes_of(at.ptr + len, l->suffix.len), l->suffix)) continue;
+        *lock = bytes_of(at.ptr, len);
+        return l;
+    }
+    return NULL;
+}

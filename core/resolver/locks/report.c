@@ -1,0 +1,303 @@
+/* report.c -- resolver_list_locks(). The waiters of each lock are gathered for each listing. */
+#include <stdlib.h>
+
+#include "core/machine/recipe_viewer.h"
+#include "core/resolver/locks/deadlocks.h"
+#include "core/resolver/locks/layouts.h"
+#include "core/resolver/locks/waits.h"
+#include "core/tree/path.h"
+
+enum { INHERITED_DISK_US_MAX = 20000 };
+
+struct entry {
+    struct lock *lock;
+    struct buf calls; /* of struct parked_call * */
+    uint64_t waited_ms;
+    bool is_hidden, is_omitted, has_session;
+};
+
+struct report {
+    struct resolver *r;
+    const struct lock_query *query;
+    struct buf entries;
+    uint64_t work, until_us;
+};
+
+static bool path_matches(const struct lock_query *q, struct bytes path)
+{
+    if (q->path.len == 0) return true;
+    return q->recursive ? path_is_within(path, q->path) : bytes_equal(path, q->path);
+}
+
+static bool monitors(const struct lock_query *q)
+{
+    return q->viewer == NULL || q->viewer->monitors;
+}
+
+/* A user who monitors may ask about any one path, but learns no others. */
+static struct entry *entry_of(struct report *p, struct lock *l)
+{
+    if (l->visit != p->r->locks->visits) {
+        const bool sees = viewer_sees_lock(p->r, p->query->viewer, l->path);
+        const struct entry e = { .lock = l,
+                                 .waited_ms = l->stats.wait_ms,
+                                 .is_hidden = !sees && !bytes_equal(l->path, p->query->path),
+                                 .is_omitted = !sees && !monitors(p->query) };
+
+        l->visit = p->r->locks->visits;
+        l->slot = p->entries.len / sizeof e;
+        buf_put(&p->entries, &e, sizeof e);
+    }
+    return (struct entry *) (void *) p->entries.ptr + l->slot;
+}
+
+static void add_waiter(struct report *p, const struct parked_call *c)
+{
+    const struct request q = wait_request(c);
+    struct buf paths = { 0 };
+
+    wait_put_locks(p->r, c, &q, &paths);
+    for (struct reader each = reader_of(buf_bytes(&paths)); reader_left(&each) > 0; p->work++) {
+        const struct bytes path = read_bytes(&each, SIZE_MAX);
+
+        if (!path_matches(p->query, path)) continue;
+        struct lock *l = lock_make(p->r, path);
+
+        if (l->function_len == 0) lock_set_function(l, q.recipe, q.function);
+        struct entry *e = entry_of(p, l);
+
+        buf_put(&e->calls, &c, sizeof c);
+        e->waited_ms += wait_age_ms(p->r, c);
+        e->has_session |= c->asker.session == p->query->session;
+    }
+    buf_fini(&paths);
+}
+
+static void add_waiters(struct report *p)
+{
+    LIST_EACH(at, &p->r->calls->lanes_all)
+    {
+        LIST_EACH(link, &CONTAINER_OF(at, struct lane, by_all)->calls)
+        {
+            const struct parked_call *c = CONTAINER_OF(link, struct parked_call, by_lane);
+
+            if (c->wants_grant && c->withdrawn == 0) add_waiter(p, c);
+        }
+    }
+}
+
+static void add_lock(struct report *p, struct lock *l)
+{
+    p->work++;
+    if (!path_matches(p->query, l->path)) return;
+    struct entry *e = entry_of(p, l);
+
+    if (p->query->session == 0) return;
+    LIST_EACH(at, &l->grants)
+    e->has_session |= CONTAINER_OF(at, struct grant, by_lock)->session == p->query->session;
+}
+
+static void add_locks(struct report *p, struct list *all)
+{
+    LIST_EACH(at, all) add_lock(p, CONTAINER_OF(at, struct lock, by_use));
+}
+
+static bool find_below(struct resolver *r, struct bytes lock, struct bytes suffix, struct node *n)
+{
+    struct buf path = { 0 };
+
+    buf_put_bytes_raw(&path, lock);
+    buf_put_bytes_raw(&path, suffix);
+    const bool found = node_read(&r->pending.view, buf_bytes(&path), n);
+
+    buf_fini(&path);
+    return found;
+}
+
+/* Returns the layout of a lost holder's node, which stays during the lock delay; or NULL. */
+static const struct layout *find_delay(struct resolver *r, struct bytes lock)
+{
+    struct node n;
+
+    for (const struct layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+        if (!l->is_directory && find_below(r, lock, l->suffix, &n) && n.life == NODE_TTL) return l;
+    }
+    return NULL;
+}
+
+static void gather(struct report *p)
+{
+    struct resolver *r = p->r;
+    const struct bytes path = p->query->path;
+
+    if (path.len > 0 && (!r->locks->is_loaded || r->locks->has_overflowed)) locks_load_one(r, path);
+    const struct layout *delayed = path.len > 0 && lock_find(r, path) == NULL ? find_delay(r, path) : NULL;
+
+    if (delayed != NULL) lock_set_function(lock_make(r, path), bytes_str(delayed->recipe), BYTES_LIT(""));
+    r->locks->visits++;
+    add_waiters(p);
+    if (path.len > 0 && !p->query->recursive) {
+        if (lock_find(r, path) != NULL) add_lock(p, lock_find(r, path));
+        return;
+    }
+    add_locks(p, &r->locks->held);
+    add_locks(p, &r->locks->idle[true]);
+    add_locks(p, &r->locks->idle[false]);
+}
+
+/* --- rows --- */
+
+static int descending(uint64_t a, uint64_t b)
+{
+    return (a < b) - (a > b);
+}
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct entry *x = a, *y = b;
+    int order = descending(x->waited_ms, y->waited_ms);
+
+    if (order == 0) order = descending(x->calls.len, y->calls.len);
+    if (order == 0) order = descending(x->lock->grant_count > 0, y->lock->grant_count > 0);
+    if (order == 0) order = descending(x->lock->stats.acquisitions, y->lock->stats.acquisitions);
+    if (order == 0) order = descending(y->is_hidden, x->is_hidden);
+    if (order != 0) return order;
+    return x->is_hidden ? descending(y->lock->slot, x->lock->slot) : bytes_cmp(x->lock->path, y->lock->path);
+}
+
+static int by_age(const void *a, const void *b)
+{
+    const struct parked_call *const *x = a, *const *y = b;
+
+    return descending((*y)->asker.began, (*x)->asker.began);
+}
+
+static bool may_read_disk(struct report *p)
+{
+    return kv_took_us(&p->r->pending.view) < p->until_us;
+}
+
+static struct lock_waiter waiter_of(struct report *p, const struct parked_call *c, struct bytes lock)
+{
+    struct lock_waiter w = { .session = c->asker.session,
+                             .seq = c->asker.seq,
+                             .since_ms = c->since_ms,
+                             .is_older = c->asker.began <= p->r->zxid_inherited,
+                             .recipe = c->recipe,
+                             .function = wait_request(c).function };
+    struct node note;
+
+    if (w.is_older && may_read_disk(p) && wait_find_note(p->r, c, lock, &note)) {
+        w.since_ms = note.ctime;
+        w.is_older = false;
+    }
+    return w;
+}
+
+static struct lock_holder holder_of(const struct entry *e, const struct grant *g)
+{
+    const size_t cut = path_is_root(e->lock->path) ? 1 : e->lock->path.len + 1;
+    const bool has_name = !e->is_hidden && g->node.len > cut;
+
+    return (struct lock_holder){ .session = g->session,
+                                 .token = e->is_hidden ? 0 : g->token,
+                                 .since_ms = g->since_ms,
+                                 .node = has_name ? bytes_of(g->node.ptr + cut, g->node.len - cut) : BYTES_LIT("") };
+}
+
+/* Each waiter has one node in both directories. A nested lock can add others to either. */
+static size_t count_places(struct resolver *r, struct bytes lock)
+{
+    struct node n;
+    const uint64_t places = find_below(r, lock, BYTES_LIT("/queue"), &n) ? n.children : 0;
+    const uint64_t notes = places > 0 && find_below(r, lock, BYTES_LIT("/calls"), &n) ? n.children : 0;
+
+    return notes < places ? notes : places;
+}
+
+static void report_lock(struct report *p, struct entry *e)
+{
+    const struct lock *l = e->lock;
+    const struct parked_call **calls = (void *) e->calls.ptr;
+    const size_t count = e->calls.len / sizeof *calls;
+    const size_t places = may_read_disk(p) ? count_places(p->r, l->path) : 0;
+    struct lock_holder *holders = mem_alloc((l->grant_count + 1) * sizeof *holders);
+    struct lock_waiter *waiters = mem_alloc((count + 1) * sizeof *waiters);
+    struct lock_row row = { .path = e->is_hidden ? BYTES_LIT(VIEWER_HIDDEN) : l->path,
+                            .recipe = lock_recipe(l),
+                            .function = lock_function(l),
+                            .stats = l->stats,
+                            .waited_ms = e->waited_ms,
+                            .in_delay = l->grant_count == 0 && may_read_disk(p) && find_delay(p->r, l->path) != NULL,
+                            .holders = holders,
+                            .waiters = waiters,
+                            .waiter_count = count,
+                            .absent_waiters = places > count ? places - count : 0 };
+
+    LIST_EACH(at, &l->grants) holders[row.holder_count++] = holder_of(e, CONTAINER_OF(at, struct grant, by_lock));
+    if (count > 0) qsort(calls, count, sizeof *calls, by_age);
+    for (size_t i = 0; i < count; i++) waiters[i] = waiter_of(p, calls[i], l->path);
+    p->work += row.holder_count + count;
+    p->query->lock(p->query->ctx, &row);
+    free(holders);
+    free(waiters);
+}
+
+static uint64_t report_locks(struct report *p)
+{
+    struct entry *entries = (void *) p->entries.ptr;
+    const size_t all = p->entries.len / sizeof *entries;
+    uint64_t count = 0;
+
+    if (all > 0) qsort(entries, all, sizeof *entries, by_rank);
+    for (size_t i = 0; i < all; i++) {
+        struct entry *e = &entries[i];
+        const bool is_listed = !e->is_omitted && (p->query->session == 0 || e->has_session);
+
+        if (is_listed && count++ < p->query->limit && p->query->lock != NULL) report_lock(p, e);
+        buf_fini(&e->calls);
+    }
+    return count;
+}
+
+static void report_deadlocks(struct report *p, const struct deadlock *all, size_t count)
+{
+    const struct lock_query *q = p->query;
+
+    for (size_t i = 0; i < count && i < DEADLOCKS_KEPT && q->deadlock != NULL; i++) {
+        struct deadlock_row row = all[i].row;
+        bool has_path = false, has_session = q->session == 0;
+
+        for (uint32_t at = 0; at < deadlock_step_count(&row); at++) {
+            const struct bytes path = row.steps[at].path;
+
+            has_path |= path_matches(q, path) && (monitors(q) || viewer_sees_lock(p->r, q->viewer, path));
+            has_session |= row.steps[at].session == q->session;
+        }
+        if (!has_path || !has_session) continue;
+        (void) deadlock_redact(p->r, q->viewer, &row);
+        q->deadlock(q->ctx, &row);
+    }
+}
+
+struct lock_summary resolver_list_locks(struct resolver *r, const struct lock_query *query)
+{
+    struct locks *all = r->locks;
+    struct report p = { .r = r, .query = query };
+    struct lock_summary s = { .is_leader = r->started,
+                              .is_complete = all->is_loaded && !all->has_overflowed,
+                              .now_ms = r->started ? r->wall_ms : r->machine->clock.wall_ms,
+                              .since_ms = all->since_ms };
+
+    gather(&p);
+    p.until_us = kv_took_us(&r->pending.view) + INHERITED_DISK_US_MAX;
+    s.may_see = monitors(query) || (query->path.len > 0 && viewer_sees_lock(r, query->viewer, query->path));
+    s.count = report_locks(&p);
+    s.work = p.work;
+    report_deadlocks(&p, all->possible, all->possible_count);
+    report_deadlocks(&p, all->certain, all->certain_count);
+    buf_fini(&p.entries);
+    if (r->started) locks_trim(r);
+    else locks_clear(r); /* nothing keeps a follower's table up to date */
+    return s;
+}

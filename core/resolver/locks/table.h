@@ -1,0 +1,99 @@
+/* table.h -- the leader's table of locks, with their holders and statistics.
+ *
+ * Invariants: T1 every grant in the table has its node in the pending state. T2 a lock is in the table
+ * while it has a grant there. Of the others, locks_trim() keeps the most recently used. */
+#ifndef CORE_RESOLVER_LOCKS_TABLE_H
+#define CORE_RESOLVER_LOCKS_TABLE_H
+
+#include "core/resolver/calls/calls.h"
+#include "core/resolver/locks.h"
+
+enum {
+    LOCKS_BYTES_MAX = LIMIT(64 << 20, 1 << 20), /* about 150,000 held locks; further ones are not listed */
+    /* Idle locks that had a waiter, and as many others, which therefore cannot displace them. */
+    LOCKS_IDLE_MAX = LIMIT(1024, 16),
+    DEADLOCKS_KEPT = 16, /* of certain ones, and of possible ones */
+};
+
+struct lock {
+    struct table_link link;
+    struct list by_use; /* in locks.held or one of locks.idle */
+    struct list grants;
+    size_t grant_count;
+    struct lock_stats stats;
+    bool is_contended; /* the index in locks.idle */
+    uint8_t kind, recipe_len, function_len;
+    char recipe[SCRIPT_NAME_BYTES_MAX], function[SCRIPT_NAME_BYTES_MAX];
+    uint64_t visit; /* the latest of locks.visits that has reached it */
+    size_t slot;    /* belongs to that visit */
+    struct bytes path;
+};
+
+struct grant {
+    struct table_link link;
+    struct list by_lock;
+    struct lock *lock;
+    uint64_t session, token;
+    int64_t since_ms;
+    struct bytes node;
+};
+
+struct deadlock {
+    struct deadlock_row row; /* its paths are in `paths` */
+    struct buf paths;
+    uint64_t id; /* the `order` of its youngest call */
+    bool is_taken;
+};
+
+struct locks {
+    struct table by_path, by_node;
+    struct list held, idle[2];
+    size_t idle_count[2], bytes;
+    bool has_overflowed; /* in this term */
+    bool is_loaded;
+    struct buf load_key; /* the last one that was visited */
+    int64_t since_ms;
+    uint64_t visits;
+    struct work load, certain_search, possible_search;
+    uint64_t certain_due_ms, possible_due_ms;
+    struct deadlock certain[DEADLOCKS_KEPT], possible[DEADLOCKS_KEPT];
+    size_t certain_count, possible_count; /* `certain` is a ring */
+    struct lock_totals totals;
+};
+
+static inline struct bytes lock_recipe(const struct lock *l)
+{
+    return bytes_of(l->recipe, l->recipe_len);
+}
+
+static inline struct bytes lock_function(const struct lock *l)
+{
+    return bytes_of(l->function, l->function_len);
+}
+
+struct locks *locks_new(void);
+void locks_free(struct locks *all); /* after locks_clear() */
+void locks_clear(struct resolver *r);
+void locks_poll(struct resolver *r);
+
+struct lock *lock_find(const struct resolver *r, struct bytes path);
+/* The lock is valid until locks_trim(). */
+struct lock *lock_make(struct resolver *r, struct bytes path);
+void lock_set_function(struct lock *l, struct bytes recipe, struct bytes function);
+void locks_trim(struct resolver *r);
+struct grant *grant_find(const struct resolver *r, struct bytes node);
+
+/* The call's result, which is in r->out, has been committed. */
+void locks_note_result(struct resolver *r, const struct parked_call *c, const struct request *q);
+void locks_note_abandoned(struct resolver *r, const struct parked_call *c);
+void locks_follow(struct resolver *r, struct bytes ops);
+/* Adds a grant that this leader has not made. */
+void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe, struct bytes node,
+                 const struct node *n);
+
+/* load.c */
+void locks_load_some(struct resolver *r, struct work *w);
+/* Finds the holders of one built-in lock, without waiting for that. */
+void locks_load_one(struct resolver *r, struct bytes path);
+
+#endif
