@@ -108,7 +108,7 @@ static void break_cycle(struct graph *g, struct blocked *victim)
     fail(g->r, victim->call, row);
 }
 
-void deadlocks_break_certain(struct resolver *r, struct work *w)
+void deadlocks_break_certain(struct resolver *r, struct work_item *w)
 {
     struct graph g;
     struct blocked *stuck;

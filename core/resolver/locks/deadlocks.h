@@ -12,8 +12,8 @@ enum {
     DEADLOCK_STEPS_PER_PAUSE_MS = 100,
 };
 
-void deadlocks_break_certain(struct resolver *r, struct work *w); /* certain.c */
-void deadlocks_find_possible(struct resolver *r, struct work *w); /* possible.c */
+void deadlocks_break_certain(struct resolver *r, struct work_item *w); /* certain.c */
+void deadlocks_find_possible(struct resolver *r, struct work_item *w); /* possible.c */
 
 /* deadlocks.c */
 void deadlock_add_step(struct deadlock_row *row, uint64_t session, struct bytes path);

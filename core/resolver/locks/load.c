@@ -20,7 +20,7 @@ static void consider(struct resolver *r, struct bytes node, const struct node *n
     else if (is_timed && !is_extra_weight) locks_adopt(r, lock, "", node, n);
 }
 
-void locks_load_some(struct resolver *r, struct work *w)
+void locks_load_some(struct resolver *r, struct work_item *w)
 {
     struct kv_view *v = &r->pending.view;
     struct buf *key = &r->locks->load_key, next = { 0 };

@@ -127,7 +127,7 @@ static void visit(struct search *s, struct lock *l, size_t depth, uint64_t reser
     l->slot = FINISHED;
 }
 
-void deadlocks_find_possible(struct resolver *r, struct work *w)
+void deadlocks_find_possible(struct resolver *r, struct work_item *w)
 {
     struct locks *all = r->locks;
     struct search s = { .r = r };

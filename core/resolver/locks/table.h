@@ -54,7 +54,7 @@ struct locks {
     struct buf load_key; /* the last one that was visited */
     int64_t since_ms;
     uint64_t visits;
-    struct work load, certain_search, possible_search;
+    struct work_item load, certain_search, possible_search;
     uint64_t certain_due_ms, possible_due_ms;
     struct deadlock certain[DEADLOCKS_KEPT], possible[DEADLOCKS_KEPT];
     size_t certain_count, possible_count; /* `certain` is a ring */
@@ -92,7 +92,7 @@ void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe, stru
                  const struct node *n);
 
 /* load.c */
-void locks_load_some(struct resolver *r, struct work *w);
+void locks_load_some(struct resolver *r, struct work_item *w);
 /* Finds the holders of one built-in lock, without waiting for that. */
 void locks_load_one(struct resolver *r, struct bytes path);
 
