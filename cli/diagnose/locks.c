@@ -12,7 +12,7 @@
 #include "core/base/errors.h"
 #include "core/base/escape.h"
 
-struct listing {
+struct locks_listing {
     const struct options *o;
     struct remote remote;
     struct session_owners owners;
@@ -39,7 +39,7 @@ static bool is_in_use(const msgpack_object *lock)
     return field_uint(lock, "holder_count") + field_uint(lock, "waiter_count") + field_uint(lock, "absent_waiters") > 0;
 }
 
-static void put_plain(struct listing *l, const msgpack_object *result)
+static void put_plain(struct locks_listing *l, const msgpack_object *result)
 {
     struct buf *out = &l->text;
     const uint64_t listed = array_length(rpc_member(result, "locks")), count = field_uint(result, "count");
@@ -59,7 +59,7 @@ static void put_plain(struct listing *l, const msgpack_object *result)
     locks_put_caveats(out, result);
 }
 
-static int list(struct listing *l, uint64_t session)
+static int list(struct locks_listing *l, uint64_t session)
 {
     const struct lock_request request = { .path = l->o->words_count > 0 ? l->o->words[0] : NULL,
                                           .recursive = true,
@@ -77,7 +77,7 @@ static int list(struct listing *l, uint64_t session)
 }
 
 /* `client` is a session's ID, or the beginning of a client's name. Returns the exit status. */
-static int list_selected(struct listing *l, const char *client)
+static int list_selected(struct locks_listing *l, const char *client)
 {
     char *end = NULL;
     uint64_t session = client == NULL ? 0 : strtoull(client, &end, 10);
@@ -97,7 +97,7 @@ static int list_selected(struct listing *l, const char *client)
 
 static int run(const struct options *o, bool is_brief)
 {
-    struct listing l = { .o = o, .is_brief = is_brief };
+    struct locks_listing l = { .o = o, .is_brief = is_brief };
     int status = broadcast_open_leader(o, &l.remote);
 
     if (status != 0) return status;

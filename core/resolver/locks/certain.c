@@ -72,7 +72,7 @@ static struct blocked *youngest_of_cycle(struct graph *g, struct blocked *b, siz
 static struct bytes lock_of_edge(const struct graph *g, const struct edge *e)
 {
     const struct bytes node = g->pins[e->first_pin].path;
-    const struct grant *grant = grant_find(g->r, node);
+    const struct known_grant *grant = grant_find(g->r, node);
     struct bytes lock = path_parent(node);
 
     if (grant != NULL) return grant->lock->path;

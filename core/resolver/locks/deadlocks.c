@@ -42,7 +42,7 @@ bool viewer_sees_lock(const struct resolver *r, const struct recipe_viewer *view
 {
     if (viewer == NULL || viewer_sees_path(viewer, path)) return true;
     if (viewer->rules == NULL || path_check(path) != 0) return false;
-    const struct lock *l = lock_find(r, path);
+    const struct known_lock *l = lock_find(r, path);
 
     return may_use(viewer, BYTES_LIT("lock"), BYTES_LIT("acquire"), path) ||
            (l != NULL && l->recipe_len > 0 && may_use(viewer, lock_recipe(l), lock_function(l), path));

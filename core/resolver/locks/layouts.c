@@ -4,7 +4,7 @@
 
 #define SUFFIX(text) { .ptr = (const uint8_t *) (text), .len = sizeof(text) - 1 }
 
-const struct layout LAYOUTS[] = {
+const struct holder_layout LAYOUTS[] = {
     { SUFFIX("/holder"), false, "lock" },       { SUFFIX("/leader"), false, "election" },
     { SUFFIX("/writer"), false, "rwlock" },     { SUFFIX("/readers"), true, "rwlock" },
     { SUFFIX("/holders"), true, "semaphore" },  { SUFFIX("/claims"), true, "queue" },
@@ -13,9 +13,9 @@ const struct layout LAYOUTS[] = {
 };
 const size_t LAYOUTS_COUNT = sizeof LAYOUTS / sizeof *LAYOUTS;
 
-const struct layout *layout_of_node(struct bytes node, struct bytes *lock)
+const struct holder_layout *layout_of_node(struct bytes node, struct bytes *lock)
 {
-    for (const struct layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+    for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
         const struct bytes at = l->is_directory ? path_parent(node) : node;
 
         if (at.len <= l->suffix.len) continue;

@@ -5,15 +5,15 @@
 
 #include "core/base/bytes.h"
 
-struct layout {
+struct holder_layout {
     struct bytes suffix; /* of the holder's node, or of the directory of holders */
     bool is_directory;
     const char *recipe;
 };
-extern const struct layout LAYOUTS[];
+extern const struct holder_layout LAYOUTS[];
 extern const size_t LAYOUTS_COUNT;
 
 /* Returns the layout that has a holder at `node`, and sets the path of its lock; or NULL. */
-const struct layout *layout_of_node(struct bytes node, struct bytes *lock);
+const struct holder_layout *layout_of_node(struct bytes node, struct bytes *lock);
 
 #endif

@@ -10,7 +10,7 @@ enum { STEP_NODES = 1000, STEP_BYTES = 1 << 20, STEP_DISK_US = 2000 };
 static void consider(struct resolver *r, struct bytes node, const struct node *n)
 {
     struct bytes lock = path_parent(node);
-    const struct layout *l = layout_of_node(node, &lock);
+    const struct holder_layout *l = layout_of_node(node, &lock);
     const bool is_timed = n->life == NODE_LINGERS || n->life == NODE_LEASED;
     const bool is_extra_weight = /* of a semaphore */
         memmem(node.ptr, node.len, "/more/", strlen("/more/")) != NULL;
@@ -72,7 +72,7 @@ void locks_load_one(struct resolver *r, struct bytes path)
     struct buf node = { 0 };
     struct node n;
 
-    for (const struct layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+    for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
         buf_clear(&node);
         buf_put_bytes_raw(&node, path);
         buf_put_bytes_raw(&node, l->suffix);

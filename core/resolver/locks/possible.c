@@ -10,12 +10,12 @@ enum {
 };
 #define FINISHED SIZE_MAX /* as a lock's slot, which is otherwise its depth */
 
-struct search {
+struct cycle_search {
     struct resolver *r;
     uint64_t steps;
     struct hop {
         const struct parked_call *call; /* of a holder of the lock at this depth */
-        const struct lock *awaited;
+        const struct known_lock *awaited;
     } hops[DEPTH_MAX];
     uint64_t logged[DEADLOCKS_KEPT];
 };
@@ -28,7 +28,7 @@ static bool is_listed(const uint64_t ids[DEADLOCKS_KEPT], uint64_t id)
     return false;
 }
 
-static void note_cycle(struct search *s, size_t first, size_t last)
+static void note_cycle(struct cycle_search *s, size_t first, size_t last)
 {
     struct locks *all = s->r->locks;
     struct deadlock_row row = { 0 };
@@ -54,10 +54,10 @@ static bool is_standby(const struct request *q)
     return request_calls(q, "election", "campaign") || bytes_equal(q->recipe, BYTES_LIT("queue"));
 }
 
-static void visit(struct search *s, struct lock *l, size_t depth, uint64_t reserver);
+static void visit(struct cycle_search *s, struct known_lock *l, size_t depth, uint64_t reserver);
 
 /* A free lock can be reserved by a call that waits for further locks. Returns the session ahead of `c`. */
-static uint64_t reserver_of(struct search *s, const struct lock *l, const struct parked_call *c)
+static uint64_t reserver_of(struct cycle_search *s, const struct known_lock *l, const struct parked_call *c)
 {
     enum { READ_STEPS = 100 };
     struct reader nodes = reader_of(buf_bytes(&c->until_gone));
@@ -70,7 +70,7 @@ static uint64_t reserver_of(struct search *s, const struct lock *l, const struct
     return path_is_within(ahead, l->path) && node_read(&s->r->pending.view, ahead, &n) ? n.owner : 0;
 }
 
-static void follow_call(struct search *s, const struct lock *held, const struct parked_call *c, size_t depth)
+static void follow_call(struct cycle_search *s, const struct known_lock *held, const struct parked_call *c, size_t depth)
 {
     const struct request q = wait_request(c);
     struct buf paths = { 0 };
@@ -78,7 +78,7 @@ static void follow_call(struct search *s, const struct lock *held, const struct 
     if (!is_standby(&q)) wait_put_locks(s->r, c, &q, &paths);
     s->steps += 1 + c->request.len / 256;
     for (struct reader each = reader_of(buf_bytes(&paths)); reader_left(&each) > 0; s->steps++) {
-        struct lock *next = lock_make(s->r, read_bytes(&each, SIZE_MAX));
+        struct known_lock *next = lock_make(s->r, read_bytes(&each, SIZE_MAX));
 
         if (next == held && request_calls(&q, "rwlock", "upgrade")) continue;
         const uint64_t reserver = reserver_of(s, next, c);
@@ -96,7 +96,7 @@ static bool has_waited_long(const struct resolver *r, const struct parked_call *
     return c->wants_grant && c->withdrawn == 0 && wait_age_ms(r, c) >= DEADLOCK_AGE_MS;
 }
 
-static void follow_session(struct search *s, const struct lock *held, uint64_t session, size_t depth)
+static void follow_session(struct cycle_search *s, const struct known_lock *held, uint64_t session, size_t depth)
 {
     const struct lane *lane = lane_find(s->r, session);
 
@@ -110,7 +110,7 @@ static void follow_session(struct search *s, const struct lock *held, uint64_t s
     }
 }
 
-static void visit(struct search *s, struct lock *l, size_t depth, uint64_t reserver)
+static void visit(struct cycle_search *s, struct known_lock *l, size_t depth, uint64_t reserver)
 {
     if (depth == DEPTH_MAX) return;
     l->visit = s->r->locks->visits;
@@ -118,7 +118,7 @@ static void visit(struct search *s, struct lock *l, size_t depth, uint64_t reser
     if (reserver != 0) follow_session(s, l, reserver, depth);
     LIST_EACH(at, &l->grants)
     {
-        const struct grant *g = CONTAINER_OF(at, struct grant, by_lock);
+        const struct known_grant *g = CONTAINER_OF(at, struct known_grant, by_lock);
 
         if (++s->steps > DEADLOCK_SEARCH_STEPS_MAX) break;
         /* A lock that keeps changing hands is busy, and not stuck. */
@@ -130,7 +130,7 @@ static void visit(struct search *s, struct lock *l, size_t depth, uint64_t reser
 void deadlocks_find_possible(struct resolver *r, struct work_item *w)
 {
     struct locks *all = r->locks;
-    struct search s = { .r = r };
+    struct cycle_search s = { .r = r };
 
     (void) w;
     for (size_t i = 0; i < all->possible_count; i++) {
@@ -141,7 +141,7 @@ void deadlocks_find_possible(struct resolver *r, struct work_item *w)
     all->visits++;
     LIST_EACH(at, &all->held)
     {
-        struct lock *l = CONTAINER_OF(at, struct lock, by_use);
+        struct known_lock *l = CONTAINER_OF(at, struct known_lock, by_use);
 
         if (s.steps > DEADLOCK_SEARCH_STEPS_MAX) break;
         if (l->visit != all->visits) visit(&s, l, 0, 0);

@@ -9,14 +9,14 @@
 
 enum { INHERITED_DISK_US_MAX = 20000 };
 
-struct entry {
-    struct lock *lock;
+struct ranked_lock {
+    struct known_lock *lock;
     struct buf calls; /* of struct parked_call * */
     uint64_t waited_ms;
     bool is_hidden, is_omitted, has_session;
 };
 
-struct report {
+struct lock_report {
     struct resolver *r;
     const struct lock_query *query;
     struct buf entries;
@@ -35,11 +35,11 @@ static bool monitors(const struct lock_query *q)
 }
 
 /* A user who monitors may ask about any one path, but learns no others. */
-static struct entry *entry_of(struct report *p, struct lock *l)
+static struct ranked_lock *entry_of(struct lock_report *p, struct known_lock *l)
 {
     if (l->visit != p->r->locks->visits) {
         const bool sees = viewer_sees_lock(p->r, p->query->viewer, l->path);
-        const struct entry e = { .lock = l,
+        const struct ranked_lock e = { .lock = l,
                                  .waited_ms = l->stats.wait_ms,
                                  .is_hidden = !sees && !bytes_equal(l->path, p->query->path),
                                  .is_omitted = !sees && !monitors(p->query) };
@@ -48,10 +48,10 @@ static struct entry *entry_of(struct report *p, struct lock *l)
         l->slot = p->entries.len / sizeof e;
         buf_put(&p->entries, &e, sizeof e);
     }
-    return (struct entry *) (void *) p->entries.ptr + l->slot;
+    return (struct ranked_lock *) (void *) p->entries.ptr + l->slot;
 }
 
-static void add_waiter(struct report *p, const struct parked_call *c)
+static void add_waiter(struct lock_report *p, const struct parked_call *c)
 {
     const struct request q = wait_request(c);
     struct buf paths = { 0 };
@@ -61,10 +61,10 @@ static void add_waiter(struct report *p, const struct parked_call *c)
         const struct bytes path = read_bytes(&each, SIZE_MAX);
 
         if (!path_matches(p->query, path)) continue;
-        struct lock *l = lock_make(p->r, path);
+        struct known_lock *l = lock_make(p->r, path);
 
         if (l->function_len == 0) lock_set_function(l, q.recipe, q.function);
-        struct entry *e = entry_of(p, l);
+        struct ranked_lock *e = entry_of(p, l);
 
         buf_put(&e->calls, &c, sizeof c);
         e->waited_ms += wait_age_ms(p->r, c);
@@ -73,7 +73,7 @@ static void add_waiter(struct report *p, const struct parked_call *c)
     buf_fini(&paths);
 }
 
-static void add_waiters(struct report *p)
+static void add_waiters(struct lock_report *p)
 {
     LIST_EACH(at, &p->r->calls->lanes_all)
     {
@@ -86,20 +86,20 @@ static void add_waiters(struct report *p)
     }
 }
 
-static void add_lock(struct report *p, struct lock *l)
+static void add_lock(struct lock_report *p, struct known_lock *l)
 {
     p->work++;
     if (!path_matches(p->query, l->path)) return;
-    struct entry *e = entry_of(p, l);
+    struct ranked_lock *e = entry_of(p, l);
 
     if (p->query->session == 0) return;
     LIST_EACH(at, &l->grants)
-    e->has_session |= CONTAINER_OF(at, struct grant, by_lock)->session == p->query->session;
+    e->has_session |= CONTAINER_OF(at, struct known_grant, by_lock)->session == p->query->session;
 }
 
-static void add_locks(struct report *p, struct list *all)
+static void add_locks(struct lock_report *p, struct list *all)
 {
-    LIST_EACH(at, all) add_lock(p, CONTAINER_OF(at, struct lock, by_use));
+    LIST_EACH(at, all) add_lock(p, CONTAINER_OF(at, struct known_lock, by_use));
 }
 
 static bool find_below(struct resolver *r, struct bytes lock, struct bytes suffix, struct node *n)
@@ -115,23 +115,23 @@ static bool find_below(struct resolver *r, struct bytes lock, struct bytes suffi
 }
 
 /* Returns the layout of a lost holder's node, which stays during the lock delay; or NULL. */
-static const struct layout *find_delay(struct resolver *r, struct bytes lock)
+static const struct holder_layout *find_delay(struct resolver *r, struct bytes lock)
 {
     struct node n;
 
-    for (const struct layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+    for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
         if (!l->is_directory && find_below(r, lock, l->suffix, &n) && n.life == NODE_TTL) return l;
     }
     return NULL;
 }
 
-static void gather(struct report *p)
+static void gather(struct lock_report *p)
 {
     struct resolver *r = p->r;
     const struct bytes path = p->query->path;
 
     if (path.len > 0 && (!r->locks->is_loaded || r->locks->has_overflowed)) locks_load_one(r, path);
-    const struct layout *delayed = path.len > 0 && lock_find(r, path) == NULL ? find_delay(r, path) : NULL;
+    const struct holder_layout *delayed = path.len > 0 && lock_find(r, path) == NULL ? find_delay(r, path) : NULL;
 
     if (delayed != NULL) lock_set_function(lock_make(r, path), bytes_str(delayed->recipe), BYTES_LIT(""));
     r->locks->visits++;
@@ -154,7 +154,7 @@ static int descending(uint64_t a, uint64_t b)
 
 static int by_rank(const void *a, const void *b)
 {
-    const struct entry *x = a, *y = b;
+    const struct ranked_lock *x = a, *y = b;
     int order = descending(x->waited_ms, y->waited_ms);
 
     if (order == 0) order = descending(x->calls.len, y->calls.len);
@@ -172,12 +172,12 @@ static int by_age(const void *a, const void *b)
     return descending((*y)->asker.began, (*x)->asker.began);
 }
 
-static bool may_read_disk(struct report *p)
+static bool may_read_disk(struct lock_report *p)
 {
     return kv_took_us(&p->r->pending.view) < p->until_us;
 }
 
-static struct lock_waiter waiter_of(struct report *p, const struct parked_call *c, struct bytes lock)
+static struct lock_waiter waiter_of(struct lock_report *p, const struct parked_call *c, struct bytes lock)
 {
     struct lock_waiter w = { .session = c->asker.session,
                              .seq = c->asker.seq,
@@ -194,7 +194,7 @@ static struct lock_waiter waiter_of(struct report *p, const struct parked_call *
     return w;
 }
 
-static struct lock_holder holder_of(const struct entry *e, const struct grant *g)
+static struct lock_holder holder_of(const struct ranked_lock *e, const struct known_grant *g)
 {
     const size_t cut = path_is_root(e->lock->path) ? 1 : e->lock->path.len + 1;
     const bool has_name = !e->is_hidden && g->node.len > cut;
@@ -215,9 +215,9 @@ static size_t count_places(struct resolver *r, struct bytes lock)
     return notes < places ? notes : places;
 }
 
-static void report_lock(struct report *p, struct entry *e)
+static void report_lock(struct lock_report *p, struct ranked_lock *e)
 {
-    const struct lock *l = e->lock;
+    const struct known_lock *l = e->lock;
     const struct parked_call **calls = (void *) e->calls.ptr;
     const size_t count = e->calls.len / sizeof *calls;
     const size_t places = may_read_disk(p) ? count_places(p->r, l->path) : 0;
@@ -234,7 +234,7 @@ static void report_lock(struct report *p, struct entry *e)
                             .waiter_count = count,
                             .absent_waiters = places > count ? places - count : 0 };
 
-    LIST_EACH(at, &l->grants) holders[row.holder_count++] = holder_of(e, CONTAINER_OF(at, struct grant, by_lock));
+    LIST_EACH(at, &l->grants) holders[row.holder_count++] = holder_of(e, CONTAINER_OF(at, struct known_grant, by_lock));
     if (count > 0) qsort(calls, count, sizeof *calls, by_age);
     for (size_t i = 0; i < count; i++) waiters[i] = waiter_of(p, calls[i], l->path);
     p->work += row.holder_count + count;
@@ -243,15 +243,15 @@ static void report_lock(struct report *p, struct entry *e)
     free(waiters);
 }
 
-static uint64_t report_locks(struct report *p)
+static uint64_t report_locks(struct lock_report *p)
 {
-    struct entry *entries = (void *) p->entries.ptr;
+    struct ranked_lock *entries = (void *) p->entries.ptr;
     const size_t all = p->entries.len / sizeof *entries;
     uint64_t count = 0;
 
     if (all > 0) qsort(entries, all, sizeof *entries, by_rank);
     for (size_t i = 0; i < all; i++) {
-        struct entry *e = &entries[i];
+        struct ranked_lock *e = &entries[i];
         const bool is_listed = !e->is_omitted && (p->query->session == 0 || e->has_session);
 
         if (is_listed && count++ < p->query->limit && p->query->lock != NULL) report_lock(p, e);
@@ -260,7 +260,7 @@ static uint64_t report_locks(struct report *p)
     return count;
 }
 
-static void report_deadlocks(struct report *p, const struct deadlock *all, size_t count)
+static void report_deadlocks(struct lock_report *p, const struct deadlock *all, size_t count)
 {
     const struct lock_query *q = p->query;
 
@@ -283,7 +283,7 @@ static void report_deadlocks(struct report *p, const struct deadlock *all, size_
 struct lock_summary resolver_list_locks(struct resolver *r, const struct lock_query *query)
 {
     struct locks *all = r->locks;
-    struct report p = { .r = r, .query = query };
+    struct lock_report p = { .r = r, .query = query };
     struct lock_summary s = { .is_leader = r->started,
                               .is_complete = all->is_loaded && !all->has_overflowed,
                               .now_ms = r->started ? r->wall_ms : r->machine->clock.wall_ms,

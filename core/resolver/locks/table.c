@@ -57,42 +57,42 @@ void locks_poll(struct resolver *r)
 
 /* --- locks --- */
 
-static struct lock *find_hashed(const struct locks *all, struct bytes path, uint64_t hash)
+static struct known_lock *find_hashed(const struct locks *all, struct bytes path, uint64_t hash)
 {
     for (struct table_link *at = table_chain(&all->by_path, hash); at != NULL; at = at->next) {
-        struct lock *l = CONTAINER_OF(at, struct lock, link);
+        struct known_lock *l = CONTAINER_OF(at, struct known_lock, link);
 
         if (at->hash == hash && bytes_equal(l->path, path)) return l;
     }
     return NULL;
 }
 
-struct lock *lock_find(const struct resolver *r, struct bytes path)
+struct known_lock *lock_find(const struct resolver *r, struct bytes path)
 {
     return find_hashed(r->locks, path, hash_keyed(path, r->seed));
 }
 
-static void idle_enter(struct locks *all, struct lock *l)
+static void idle_enter(struct locks *all, struct known_lock *l)
 {
     l->is_contended = l->stats.waits > 0;
     list_push(&all->idle[l->is_contended], &l->by_use);
     all->idle_count[l->is_contended]++;
 }
 
-static void idle_leave(struct locks *all, struct lock *l)
+static void idle_leave(struct locks *all, struct known_lock *l)
 {
     list_remove(&l->by_use);
     all->idle_count[l->is_contended]--;
 }
 
-struct lock *lock_make(struct resolver *r, struct bytes path)
+struct known_lock *lock_make(struct resolver *r, struct bytes path)
 {
     const uint64_t hash = hash_keyed(path, r->seed);
-    struct lock *l = find_hashed(r->locks, path, hash);
+    struct known_lock *l = find_hashed(r->locks, path, hash);
 
     if (l != NULL) return l;
     l = mem_alloc(sizeof *l + path.len);
-    *l = (struct lock){ .kind = LOCK_KINDS - 1, .path = bytes_of(l + 1, path.len) };
+    *l = (struct known_lock){ .kind = LOCK_KINDS - 1, .path = bytes_of(l + 1, path.len) };
     memcpy(l + 1, path.ptr, path.len);
     list_init(&l->grants);
     table_add(&r->locks->by_path, &l->link, hash);
@@ -109,7 +109,7 @@ static uint8_t copy_name(char to[SCRIPT_NAME_BYTES_MAX], struct bytes name)
     return (uint8_t) len;
 }
 
-void lock_set_function(struct lock *l, struct bytes recipe, struct bytes function)
+void lock_set_function(struct known_lock *l, struct bytes recipe, struct bytes function)
 {
     l->function_len = copy_name(l->function, function);
     if (bytes_equal(lock_recipe(l), recipe)) return;
@@ -121,7 +121,7 @@ void lock_set_function(struct lock *l, struct bytes recipe, struct bytes functio
 static void drop_idle(struct locks *all, bool contended, size_t kept)
 {
     while (all->idle_count[contended] > kept) {
-        struct lock *l = LIST_FIRST(&all->idle[contended], struct lock, by_use);
+        struct known_lock *l = LIST_FIRST(&all->idle[contended], struct known_lock, by_use);
 
         idle_leave(all, l);
         table_remove(&all->by_path, &l->link);
@@ -151,7 +151,7 @@ static uint64_t note_time(const struct resolver *r, struct lock_times *t, int64_
     return ms;
 }
 
-static void note_wait(struct resolver *r, struct lock *l, const struct parked_call *c)
+static void note_wait(struct resolver *r, struct known_lock *l, const struct parked_call *c)
 {
     const uint64_t ms =
         note_time(r, &r->locks->totals.wait[l->kind], c->waits ? c->since_ms : r->time_ms);
@@ -162,7 +162,7 @@ static void note_wait(struct resolver *r, struct lock *l, const struct parked_ca
     if (ms > l->stats.wait_ms_max) l->stats.wait_ms_max = ms;
 }
 
-static void note_hold(struct resolver *r, const struct grant *g)
+static void note_hold(struct resolver *r, const struct known_grant *g)
 {
     struct lock_stats *s = &g->lock->stats;
     const uint64_t ms = note_time(r, &r->locks->totals.hold[g->lock->kind], g->since_ms);
@@ -174,23 +174,23 @@ static void note_hold(struct resolver *r, const struct grant *g)
 
 /* --- grants --- */
 
-static struct grant *grant_find_hashed(const struct locks *all, struct bytes node, uint64_t hash)
+static struct known_grant *grant_find_hashed(const struct locks *all, struct bytes node, uint64_t hash)
 {
     for (struct table_link *at = table_chain(&all->by_node, hash); at != NULL; at = at->next) {
-        struct grant *g = CONTAINER_OF(at, struct grant, link);
+        struct known_grant *g = CONTAINER_OF(at, struct known_grant, link);
 
         if (at->hash == hash && bytes_equal(g->node, node)) return g;
     }
     return NULL;
 }
 
-struct grant *grant_find(const struct resolver *r, struct bytes node)
+struct known_grant *grant_find(const struct resolver *r, struct bytes node)
 {
     return grant_find_hashed(r->locks, node, hash_keyed(node, r->seed));
 }
 
 /* Does nothing for a known node, as in a reentrant call. */
-static void grant_add(struct resolver *r, struct lock *l, const struct grant *fields)
+static void grant_add(struct resolver *r, struct known_lock *l, const struct known_grant *fields)
 {
     struct locks *all = r->locks;
     const struct bytes node = fields->node;
@@ -201,7 +201,7 @@ static void grant_add(struct resolver *r, struct lock *l, const struct grant *fi
         all->has_overflowed = true;
         return;
     }
-    struct grant *g = mem_alloc(sizeof *g + node.len);
+    struct known_grant *g = mem_alloc(sizeof *g + node.len);
 
     *g = *fields;
     g->lock = l;
@@ -214,9 +214,9 @@ static void grant_add(struct resolver *r, struct lock *l, const struct grant *fi
     list_push(&all->held, &l->by_use);
 }
 
-static void grant_drop(struct locks *all, struct grant *g)
+static void grant_drop(struct locks *all, struct known_grant *g)
 {
-    struct lock *l = g->lock;
+    struct known_lock *l = g->lock;
 
     table_remove(&all->by_node, &g->link);
     all->bytes -= sizeof *g + g->node.len;
@@ -231,11 +231,11 @@ void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe, stru
                  const struct node *n)
 {
     if (grant_find(r, node) != NULL) return;
-    struct lock *l = lock_make(r, lock);
+    struct known_lock *l = lock_make(r, lock);
 
     if (l->function_len == 0) lock_set_function(l, bytes_str(recipe), BYTES_LIT(""));
     grant_add(r, l,
-              &(struct grant){ .session = n->owner, .token = n->czxid, .since_ms = n->ctime, .node = node });
+              &(struct known_grant){ .session = n->owner, .token = n->czxid, .since_ms = n->ctime, .node = node });
     locks_trim(r);
 }
 
@@ -253,7 +253,7 @@ static struct bytes lock_of_node(struct bytes node, const struct request *q)
 static void note_grant(struct resolver *r, const struct parked_call *c, const struct request *q,
                        struct bytes node)
 {
-    struct grant g = { .session = c->asker.session, .token = r->tx.zxid, .since_ms = r->time_ms, .node = node };
+    struct known_grant g = { .session = c->asker.session, .token = r->tx.zxid, .since_ms = r->time_ms, .node = node };
     struct node n;
 
     if (node.len < 2) return;
@@ -264,7 +264,7 @@ static void note_grant(struct resolver *r, const struct parked_call *c, const st
         g.token = n.czxid;
         g.since_ms = n.ctime;
     }
-    struct lock *l = lock_make(r, lock_of_node(node, q));
+    struct known_lock *l = lock_make(r, lock_of_node(node, q));
 
     lock_set_function(l, q->recipe, q->function);
     l->stats.acquisitions++;
@@ -287,7 +287,7 @@ void locks_note_abandoned(struct resolver *r, const struct parked_call *c)
 
     wait_put_locks(r, c, &q, &paths);
     for (struct reader each = reader_of(buf_bytes(&paths)); reader_left(&each) > 0;) {
-        struct lock *l = lock_make(r, read_bytes(&each, SIZE_MAX));
+        struct known_lock *l = lock_make(r, read_bytes(&each, SIZE_MAX));
 
         if (l->function_len == 0) lock_set_function(l, q.recipe, q.function);
         note_wait(r, l, c);
@@ -306,7 +306,7 @@ void locks_follow(struct resolver *r, struct bytes ops)
 
     while (r->locks->by_node.count > 0 && reader_left(&reader) > 0) {
         CHECK(op_decode_valid(&reader, &op) == 0);
-        struct grant *g = op.kind == OP_DELETE ? grant_find(r, op.path) : NULL;
+        struct known_grant *g = op.kind == OP_DELETE ? grant_find(r, op.path) : NULL;
 
         if (g == NULL) continue;
         note_hold(r, g);
@@ -319,9 +319,9 @@ void locks_clear(struct resolver *r)
     struct locks *all = r->locks;
 
     while (!list_empty(&all->held)) {
-        const struct lock *l = LIST_FIRST(&all->held, struct lock, by_use);
+        const struct known_lock *l = LIST_FIRST(&all->held, struct known_lock, by_use);
 
-        grant_drop(all, LIST_FIRST(&l->grants, struct grant, by_lock));
+        grant_drop(all, LIST_FIRST(&l->grants, struct known_grant, by_lock));
     }
     drop_idle(all, false, 0);
     drop_idle(all, true, 0);

@@ -15,7 +15,7 @@ enum {
     DEADLOCKS_KEPT = 16, /* of certain ones, and of possible ones */
 };
 
-struct lock {
+struct known_lock {
     struct table_link link;
     struct list by_use; /* in locks.held or one of locks.idle */
     struct list grants;
@@ -29,10 +29,10 @@ struct lock {
     struct bytes path;
 };
 
-struct grant {
+struct known_grant {
     struct table_link link;
     struct list by_lock;
-    struct lock *lock;
+    struct known_lock *lock;
     uint64_t session, token;
     int64_t since_ms;
     struct bytes node;
@@ -61,12 +61,12 @@ struct locks {
     struct lock_totals totals;
 };
 
-static inline struct bytes lock_recipe(const struct lock *l)
+static inline struct bytes lock_recipe(const struct known_lock *l)
 {
     return bytes_of(l->recipe, l->recipe_len);
 }
 
-static inline struct bytes lock_function(const struct lock *l)
+static inline struct bytes lock_function(const struct known_lock *l)
 {
     return bytes_of(l->function, l->function_len);
 }
@@ -76,12 +76,12 @@ void locks_free(struct locks *all); /* after locks_clear() */
 void locks_clear(struct resolver *r);
 void locks_poll(struct resolver *r);
 
-struct lock *lock_find(const struct resolver *r, struct bytes path);
+struct known_lock *lock_find(const struct resolver *r, struct bytes path);
 /* The lock is valid until locks_trim(). */
-struct lock *lock_make(struct resolver *r, struct bytes path);
-void lock_set_function(struct lock *l, struct bytes recipe, struct bytes function);
+struct known_lock *lock_make(struct resolver *r, struct bytes path);
+void lock_set_function(struct known_lock *l, struct bytes recipe, struct bytes function);
 void locks_trim(struct resolver *r);
-struct grant *grant_find(const struct resolver *r, struct bytes node);
+struct known_grant *grant_find(const struct resolver *r, struct bytes node);
 
 /* The call's result, which is in r->out, has been committed. */
 void locks_note_result(struct resolver *r, const struct parked_call *c, const struct request *q);

@@ -67,7 +67,7 @@ static struct bytes lock_of_nodes(const struct resolver *r, struct bytes nodes)
 
     for (int i = 0; i < WATCHES_VISITED_MAX && reader_left(&each) > 0; i++) {
         const struct bytes node = read_bytes(&each, SIZE_MAX);
-        const struct grant *g = grant_find(r, node);
+        const struct known_grant *g = grant_find(r, node);
 
         if (g != NULL) return g->lock->path;
         if (node.len < 2 || path_is_root(path_parent(node))) continue;

@@ -14,7 +14,7 @@ enum {
     PARTIES_BYTES_MAX = 1 << 20, /* of holders and waiters; the option `after` reaches the rest */
 };
 
-struct answer {
+struct locks_page {
     struct list_out locks, deadlocks;
     uint64_t after;
     size_t parties_bytes;
@@ -26,7 +26,7 @@ static void put_text(struct buf *out, const char *name, struct bytes text)
     pack_message(out, text);
 }
 
-static void put_holders(struct answer *a, const struct lock_row *row)
+static void put_holders(struct locks_page *a, const struct lock_row *row)
 {
     struct list_out list = { 0 };
 
@@ -44,7 +44,7 @@ static void put_holders(struct answer *a, const struct lock_row *row)
     put_list(&a->locks.items, "holders", &list);
 }
 
-static void put_waiters(struct answer *a, const struct lock_row *row)
+static void put_waiters(struct locks_page *a, const struct lock_row *row)
 {
     struct list_out list = { 0 };
 
@@ -64,7 +64,7 @@ static void put_waiters(struct answer *a, const struct lock_row *row)
 
 static void put_lock(void *ctx, const struct lock_row *row)
 {
-    struct answer *a = ctx;
+    struct locks_page *a = ctx;
     struct buf *out = &a->locks.items;
 
     a->locks.count++;
@@ -89,7 +89,7 @@ static void put_lock(void *ctx, const struct lock_row *row)
 
 static void put_deadlock(void *ctx, const struct deadlock_row *row)
 {
-    struct answer *a = ctx;
+    struct locks_page *a = ctx;
     struct buf *out = &a->deadlocks.items, text = { 0 };
     struct list_out cycle = { 0 };
 
@@ -108,7 +108,7 @@ static void put_deadlock(void *ctx, const struct deadlock_row *row)
     buf_fini(&text);
 }
 
-static void put_answer(struct buf *out, const struct lock_summary *s, struct answer *a)
+static void put_answer(struct buf *out, const struct lock_summary *s, struct locks_page *a)
 {
     pack_map(out, 8);
     put_bool(out, "leader", s->is_leader);
@@ -132,7 +132,7 @@ void locks_answer(const struct conn *c, uint32_t msgid, const struct rpc_values 
     if (limit->number > LOCKS_MAX)
         return rpc_error(out, msgid, ERR_BAD_OPTION, "`limit` must be at most 1000");
     const struct recipe_viewer viewer = conn_recipe_viewer(c);
-    struct answer a = { .after = values->LOCK_LIST.after.number };
+    struct locks_page a = { .after = values->LOCK_LIST.after.number };
     const struct lock_query query = { .viewer = &viewer,
                                       .path = path->bytes,
                                       .recursive = values->LOCK_LIST.recursive.number != 0,
