@@ -12,7 +12,6 @@
 #include "cli/diagnose/why_slow.h"
 #include "core/base/errors.h"
 #include "core/base/escape.h"
-#include "core/tree/path.h"
 
 struct node_facts {
     bool exists, is_container;
@@ -64,7 +63,7 @@ static struct node_facts stat_child(struct why *w, struct bytes name)
     struct node_facts n = { 0 };
     struct buf path = { 0 };
 
-    path_join(&path, bytes_str(w->path), name);
+    buf_printf(&path, "%s/%.*s", strcmp(w->path, "/") == 0 ? "" : w->path, PRINTED(name));
     (void) read_node(w, METHOD_STAT, buf_bytes(&path), take_stat, &n);
     buf_fini(&n.json);
     buf_fini(&path);
