@@ -34,9 +34,10 @@ void locks_load_some(struct resolver *r, struct work_item *w)
         const enum kv_step step = kv_seek_step(v, BYTES_LIT("e"), buf_bytes(key), KV_FORWARD, 0, &next);
 
         r->locks->is_loaded = step == KV_NONE;
-        if (step != KV_FOUND) break;
+        if (step == KV_NONE) break;
         buf_clear(key);
         buf_put_bytes_raw(key, buf_bytes(&next));
+        if (step == KV_PAUSED) break;
         const struct bytes node = node_owner_key_path(buf_bytes(key));
 
         if (!node_find(v, node, &n)) continue;

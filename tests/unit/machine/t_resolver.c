@@ -606,11 +606,12 @@ static bool (*seek)(struct kv_view *v, struct bytes prefix, struct bytes from,
                     enum kv_direction direction, struct buf *key);
 static bool looked_at_first;
 
-/* Whoever asks from the first node on passes all that are gone. */
+/* Whoever asks from a session's first node on passes all that are gone. The search for grants has no
+ * session in its prefix, and can pause. */
 static bool seek_watched(struct kv_view *v, struct bytes prefix, struct bytes from,
                          enum kv_direction direction, struct buf *key)
 {
-    if (prefix.ptr[0] == 'e' && from.len <= prefix.len) looked_at_first = true;
+    if (prefix.ptr[0] == 'e' && prefix.len > 1 && from.len <= prefix.len) looked_at_first = true;
     return seek(v, prefix, from, direction, key);
 }
 
