@@ -143,6 +143,7 @@ tidelock_layer(resolver core/resolver tl_machine tl_scheduler)
 tidelock_layer(watch core/watch tl_machine tl_scheduler)
 tidelock_layer(backup core/backup tl_machine)
 tidelock_layer(archive core/archive tl_backup)
+tidelock_layer(history core/history tl_machine Threads::Threads)
 tidelock_layer(replica core/replica tl_resolver)
 tidelock_layer(log core/log tl_paxos Threads::Threads)
 tidelock_layer(state core/state tl_tree ${ROCKSDB_LIB} stdc++)
@@ -160,7 +161,7 @@ tidelock_layer(sasl core/sasl tl_base)
 target_link_libraries(tl_sasl PRIVATE PkgConfig::GSASL)
 tidelock_layer(health core/health tl_base)
 tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
-target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_archive tl_health)
+target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_archive tl_health tl_history)
 tidelock_layer(offline core/offline tl_server)
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/admin_page.c
@@ -230,12 +231,13 @@ if(NOT TIDELOCK_TESTS)
 endif()
 
 file(GLOB sim_sources CONFIGURE_DEPENDS tests/sim/*.c tests/sim/*/*.c)
-add_executable(tidelock-sim ${sim_sources} tests/lib/storage/memory_store.c tests/lib/storage/cold_disk.c)
+add_executable(tidelock-sim ${sim_sources} tests/lib/storage/memory_store.c tests/lib/storage/cold_disk.c
+               tests/lib/storage/memory_history.c)
 # The service of the server is in it, without the server's driver and its peers, and with sockets
 # of the simulator in the place of libuv's: so of the archive only what is called.
 target_link_libraries(tidelock-sim $<TARGET_FILE:tl_server> tl_tls tl_replica tl_watch tl_log tl_lua
                                    tl_rpc tl_client)
-target_link_libraries(tidelock-sim tl_sasl tl_archive tl_health)
+target_link_libraries(tidelock-sim tl_sasl tl_archive tl_health tl_history)
 add_dependencies(tidelock-sim tl_server)
 
 # Random recipes against the sandbox: tests/fuzz/scripts.c.

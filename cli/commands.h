@@ -7,6 +7,10 @@
 
 int command_create(const struct options *o);
 int command_get(const struct options *o);
+int command_get_now_or_at(const struct options *o);
+int command_history(const struct options *o);
+int command_revert(const struct options *o);
+int command_forget(const struct options *o);
 int command_set(const struct options *o);
 int command_delete(const struct options *o);
 int command_touch(const struct options *o);

@@ -18,6 +18,7 @@
 #include "cli/deploy/help.h"
 #include "cli/dev/help.h"
 #include "cli/import_export/help.h"
+#include "cli/history/help.h"
 #include "cli/nodes/help.h"
 #include "cli/recipe/help.h"
 #include "cli/shell/help.h"
@@ -32,8 +33,8 @@ static const struct command commands[] = {
       WRITE_HELP, FLAG_BIT(EPHEMERAL) | FLAG_BIT(SEQUENTIAL) | FLAG_BIT(PARENTS) |
       FLAG_BIT(CONTAINER) | FLAG_BIT(TTL) | FLAG_BIT(GUARD) | FLAG_BIT(FILE),
       1, 2, false, command_create },
-    { TOPIC_NODES, "get", "PATH", "print a node's data", GET_HELP, FLAG_BIT(ANY),
-      1, 1, false, command_get },
+    { TOPIC_NODES, "get", "PATH", "print a node's data", GET_HELP, FLAG_BIT(ANY) | FLAG_BIT(AT),
+      1, 1, false, command_get_now_or_at },
     { TOPIC_NODES, "set", "PATH DATA|-", "replace a node's data", DATA_HELP WRITE_HELP,
       FLAG_BIT(VERSION) | FLAG_BIT(GUARD) | FLAG_BIT(FILE), 1, 2, false, command_set },
     { TOPIC_NODES, "delete", "PATH", "delete a node or a subtree", DELETE_HELP,
@@ -45,6 +46,14 @@ static const struct command commands[] = {
       1, 1, false, command_touch },
     { TOPIC_NODES, "copy", "FROM TO", "copy a subtree", COPY_HELP, FLAG_BIT(GUARD),
       2, 2, false, command_copy },
+    { TOPIC_NODES, "history", "PATH", "show who changed a node, when, and what it held",
+      HISTORY_HELP, FLAG_BIT(RECURSIVE) | FLAG_BIT(LIMIT) | FLAG_BIT(ANY),
+      1, 1, false, command_history },
+    { TOPIC_NODES, "revert", "PATH", "undo a change or a deletion", REVERT_HELP,
+      FLAG_BIT(AT) | FLAG_BIT(RECURSIVE) | FLAG_BIT(DRY_RUN) | FLAG_BIT(GUARD),
+      1, 1, false, command_revert },
+    { TOPIC_NODES, "forget", "PATH", "erase a node's history on every server", FORGET_HELP,
+      FLAG_BIT(RECURSIVE) | FLAG_BIT(GUARD), 1, 1, false, command_forget },
     { TOPIC_NODES, "quota", "[PATH]", "set a quota on a subtree, or list quotas",
       QUOTA_HELP, FLAG_BIT(QUOTA_NODES) | FLAG_BIT(QUOTA_BYTES) | FLAG_BIT(GUARD),
       0, 1, false, command_quota },

@@ -36,7 +36,7 @@
     X(GUARD, "guard", "PATH:TOKEN", TEXT, 0, 0,                                             \
       "fail unless this lock is held (repeatable); `none` ignores the enclosing locks")     \
     X(AFTER, "after", "NAME", TEXT, 0, 0, "list only names that sort after NAME")           \
-    X(LIMIT, "limit", "N", NUMBER, 1, UINT32_MAX, "list at most N names (default: all)")    \
+    X(LIMIT, "limit", "N", NUMBER, 1, UINT32_MAX, "list at most N entries")                 \
     X(WAIT, "wait", "MS", NUMBER, 0, UINT32_MAX, "maximum time to wait (default: no limit)") \
     X(HOLDERS, "limit", "N", NUMBER, 1, INT64_MAX,                                          \
       "allow N holders at a time (a semaphore)")                                            \
@@ -124,10 +124,12 @@
       "print progress every second, even if standard error is not a terminal")              \
     X(CHILDREN, "children", NULL, SWITCH, 0, 0,                                             \
       "also report when children are created or deleted")                                   \
-    X(RECURSIVE, "recursive", NULL, SWITCH, 0, 0, "watch the node and all its descendants") \
+    X(RECURSIVE, "recursive", NULL, SWITCH, 0, 0, "include all descendants of the node")    \
     X(SNAPSHOT, "snapshot", NULL, SWITCH, 0, 0, "print the existing nodes first")           \
     X(SINCE, "since", "ZXID", NUMBER, 1, INT64_MAX,                                         \
       "first replay the events after this transaction ID (zxid)")                                    \
+    X(AT, "at", "ZXID|TIME", TEXT, 0, 0,                                                    \
+      "the state after this transaction, or at a time such as 2026-01-31T14:04:59Z")        \
     X(ONCE, "once", NULL, SWITCH, 0, 0, "exit after the first event")                       \
     X(VALUE, "value", NULL, SWITCH, 0, 0, "also print the new data")                        \
     X(EXEC, "exec", "CMD", TEXT, 0, 0, "run `sh -c CMD` for every event, one at a time")    \

@@ -27,6 +27,7 @@ struct txn {
     uint64_t by;         /* who asked: core/access/principal.h */
     struct bytes ops;    /* op.h */
     struct bytes result; /* result.h; null for REPEATED; null or session_marker() unless FINAL */
+    const struct priors *priors; /* only during machine_txn_fn: core/tree/priors.h */
 };
 
 struct batch {

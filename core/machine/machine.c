@@ -114,6 +114,7 @@ void machine_fini(struct machine *m)
     buf_fini(&m->scratch);
     buf_fini(&m->deleted);
     deletions_fini(&m->deletions);
+    priors_fini(&m->priors);
     pins_fini(&m->pins);
     session_teardown_fini(&m->ends);
     idle_sessions_fini(&m->idle_sessions);
@@ -267,6 +268,7 @@ static void apply_txn(struct machine *m, struct tree_context *c, const struct tx
 
     buf_clear(&m->deleted);
     deletions_clear(&m->deletions);
+    priors_clear(&m->priors);
     m->cost = 0;
     apply_ops(m, c, t->ops);
     if (t->session != 0 && t->seq == 0) {
@@ -286,13 +288,17 @@ static void apply_batch(struct machine *m, struct batch *b, machine_txn_fn each,
                               .tally = &m->tally,
                               .deleted = &m->deleted,
                               .deletions = &m->deletions,
+                              .priors = &m->priors,
                               .cost = &m->cost,
                               .level = m->level.number };
     struct txn t;
 
+    m->priors.view = &m->applied->view;
+    m->priors.time_ms = b->time_ms;
     m->applied->digesting = true;
     for (uint32_t i = 0; i < b->count; i++, c.zxid++) {
         CHECK(txn_next(b, &t) == 0);
+        t.priors = &m->priors;
         apply_txn(m, &c, &t, each, ctx);
     }
     m->applied->digesting = false;

@@ -52,6 +52,7 @@ struct machine {
     struct idle_sessions idle_sessions;
     struct buf deleted; /* during machine_txn_fn: the transaction's struct deleted_ephemeral */
     struct deletions deletions; /* likewise: all nodes that the transaction deleted */
+    struct priors priors;       /* likewise: txn.priors */
     uint64_t cost;              /* likewise: of applying it (core/tree/tx_meter.h) */
     struct pins pins;           /* of the listings that this server is serving */
     struct buf scratch;

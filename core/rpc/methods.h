@@ -319,6 +319,30 @@ enum method_needs {
       "nil", \
       "Removes a watch. The server sends no events for the watch after the response. The " \
       "request succeeds even if the watch does not exist.") \
+    M(HISTORY, "history", NODES, V(path, p), \
+      V(recursive, b) V(limit, u) V(before, u) V(before_index, u) READS, \
+      "{changes: [{kind, path, zxid, time_ms, ...}], partial, more, before, before_index, zxid}", \
+      "Lists the recorded changes of a node, or with `recursive` of its subtree, the newest " \
+      "first. The node need not exist. A page has at most `limit` entries (default: 100, at " \
+      "most 256). While `more` is true, pass the result's `before` and `before_index` as " \
+      "options. `partial` is true if entries were omitted because the user may not read them.\n\n" \
+      "| `kind` | Meaning | Further fields |\n" \
+      "|---|---|---|\n" \
+      "| `create`, `set`, `delete` | A change. | `user`, `client` and `recipe` (empty if " \
+      "unknown), `session`, `old`, `new`, `version`, `ttl`, `container`, and `private` if a " \
+      "ZooKeeper ACL protects it. |\n" \
+      "| `forgotten` | This change and the node's earlier ones were discarded. | |\n" \
+      "| `erased` | A user erased the earlier changes. | `user`, `client`, `recipe`, `session` |\n" \
+      "| `gap` | This server knows nothing about a range of transactions that ends here. | " \
+      "`from_zxid`, and `from_time_ms` (0 if unknown) |") \
+    M(HISTORY_GET, "history.get", NODES, V(path, p), V(zxid, u) V(time_ms, u) READS, \
+      "{data, zxid}", \
+      "Returns the data that a node had after the transaction `zxid`, or at `time_ms` " \
+      "(milliseconds since 1970). Fails with `no_node` if the history has no such node at that " \
+      "moment, and with `lagged` if the value is no longer known.") \
+    M(HISTORY_ERASE, "history.erase", ADMIN, V(path, p), V(recursive, b) WRITES, \
+      "{zxid}", \
+      "Erases the recorded changes of a node, or with `recursive` of its subtree, on every server.") \
     M(MIRROR_ENABLE, "mirror.enable", ADMIN, V(path, p), WRITES V(lease_ms, u), \
       "{zxid}", \
       "Enables linearizable mirrors for a subtree. Such a mirror is an in-memory copy from " \

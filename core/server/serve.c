@@ -10,6 +10,8 @@
 #include "core/sasl/users.h"
 #include "core/server/admin/admin.h"
 #include "core/server/archive.h"
+#include "core/server/clients/history_reads.h"
+#include "core/server/history_feed.h"
 #include "core/server/clients/audit_log.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/service.h"
@@ -60,7 +62,9 @@ struct serving {
     struct service service;
     struct admin admin;
     struct closed_cluster closed;
+    struct driver_clients clients; /* the service's own hooks */
     struct archive archive;
+    struct history_feed history;
     struct watchdog watchdog;
 };
 
@@ -176,6 +180,22 @@ static void remember_lost_acls(struct serving *s)
         marker_write(s->datadir.path, MARKER_LOST_ACLS, BYTES_LIT(""), why) == 0;
 }
 
+static void on_txn(void *service, const struct txn *t, uint64_t zxid)
+{
+    struct serving *s = CONTAINER_OF(service, struct serving, service);
+
+    history_feed_txn(&s->history, t, zxid);
+    s->clients.txn(service, t, zxid);
+}
+
+static void on_answer(void *service, uint64_t tag, int code, struct bytes result)
+{
+    struct serving *s = CONTAINER_OF(service, struct serving, service);
+
+    if (code == 0) history_feed_answer(&s->history, tag);
+    s->clients.answer(service, tag, code, result);
+}
+
 static void on_applied(void *service, uint64_t slot)
 {
     struct serving *s = CONTAINER_OF(service, struct serving, service);
@@ -184,19 +204,26 @@ static void on_applied(void *service, uint64_t slot)
         closed_cluster_enforce(&s->closed);
         remember_lost_acls(s);
     }
-    service_clients(service).applied(service, slot);
+    history_feed_applied(&s->history);
+    s->clients.applied(service, slot);
 }
 
 static void on_turn(void *service)
 {
-    closed_cluster_turn(&CONTAINER_OF(service, struct serving, service)->closed);
-    service_clients(service).turn(service);
+    struct serving *s = CONTAINER_OF(service, struct serving, service);
+
+    closed_cluster_turn(&s->closed);
+    if (s->service.history != NULL) history_reads_turn(&s->service);
+    s->clients.turn(service);
 }
 
 static struct driver_clients clients_of(struct serving *s)
 {
     struct driver_clients clients = service_clients(&s->service);
 
+    s->clients = clients;
+    clients.txn = on_txn;
+    clients.answer = on_answer;
     clients.applied = on_applied;
     clients.turn = on_turn;
     return clients;
@@ -261,6 +288,7 @@ static int parts_open(struct serving *s, char *why)
     if (code == 0) code = admin_listen(&s->admin, why, CONFIG_WHY_MAX);
     if (code != 0) return code;
     s->advertise = address_given(&s->config->advertise) ? s->config->advertise : s->client;
+    history_feed_open(&s->history, &s->service, &s->datadir);
     const struct driver_config config = { .loop = &s->loop,
                                           .config = s->config,
                                           .datadir = &s->datadir,
@@ -269,6 +297,7 @@ static int parts_open(struct serving *s, char *why)
                                           .denials = &s->service.denials,
                                           .shares = &s->service.user_shares,
                                           .scheduler = s->service.scheduler,
+                                          .history = s->service.history,
                                           .ended = on_ended,
                                           .ctx = s };
     code = driver_open(&config, &s->driver, why, CONFIG_WHY_MAX);
@@ -322,6 +351,7 @@ static void parts_close(struct serving *s)
     uv_close((uv_handle_t *) &s->stop, NULL);
     audit_log_close(&s->service);
     if (s->driver != NULL) driver_close(s->driver);
+    history_feed_close(&s->history);
     uv_run(&s->loop, UV_RUN_DEFAULT); /* runs the close callbacks */
     service_fini(&s->service);
     archive_fini(&s->archive);

@@ -20,6 +20,7 @@ static void write_frozen(struct behind *b)
         node_filter_add(&b->nodes, &change); /* F2 */
         rocks_gather(b->rocks, &change);
     }
+    if (b->before_flush != NULL) b->before_flush(b->ctx);
     if (rocks_write(b->rocks)) atomic_store(&b->flushed, b->frozen_slot);
     pthread_mutex_lock(&b->lock);
     atomic_store(&b->phase, BEHIND_WRITTEN);

@@ -30,6 +30,7 @@ enum behind_phase { BEHIND_EMPTY = 1, BEHIND_WRITING, BEHIND_WRITTEN };
 struct behind {
     struct rocks *rocks;
     void (*on_flushed)(void *ctx); /* on a thread of ours; NULL, or set right after init */
+    void (*before_flush)(void *ctx); /* likewise */
     void *ctx;
     uint64_t audit_ms; /* in which the state at rest is read once */
 

@@ -148,6 +148,7 @@ static int open_layers(struct state *s, char *why, size_t why_size)
     cache_init(&s->cache, s->config.cache_bytes);
     behind_init(&s->behind, &s->rocks, &s->clean, s->config.seed, s->config.audit_ms);
     s->behind.on_flushed = s->config.on_flushed;
+    s->behind.before_flush = s->config.before_flush;
     s->behind.ctx = s->config.ctx;
     compactor_begin(&s->compactor, &s->rocks);
     s->slot = s->tidied = 0;

@@ -41,6 +41,7 @@ struct state_config {
     bool paces_users; /* a late flush pauses only the users who write much (level0.h) */
     bool cold; /* for tests: takes the disk for cold always */
     uint64_t audit_ms; /* the state at rest is read once in this time; 0 = a day, UINT64_MAX = never */
+    void (*before_flush)(void *ctx); /* on the writing thread; may be NULL */
     void (*on_flushed)(void *ctx); /* on a thread, after a write: wake the loop only */
     void *ctx;
 };

@@ -162,6 +162,11 @@ static bool note_private(struct change *c, struct bytes acl)
     return true;
 }
 
+static void note_prior(struct change *c, const struct op *op, const struct node *n)
+{
+    if (c->context->priors != NULL && n->owner == 0) priors_add(c->context->priors, op, n);
+}
+
 static void parent_gains(struct change *c, struct bytes path)
 {
     struct node parent;
@@ -211,6 +216,7 @@ static void apply_create(struct change *c, const struct op *op)
     /* That the path is free was seen when the op was resolved: to ask the whole state again
      * on every server would be the dearest part of a create. */
     parent_gains(c, path_parent(op->path));
+    note_prior(c, op, &n);
     if (n.life == NODE_TRANSIENT) n.used_ms = c->context->clock_ms;
     expiry_begin(c, op->path, &n);
     put_new_node(c, op->path, &n);
@@ -229,6 +235,7 @@ static void apply_set(struct change *c, const struct op *op)
 
     charge(c, cost_of_load(&n));
     (void) note_private(c, n.acl);
+    note_prior(c, op, &n);
     n.version = node_version_after(n.version);
     n.mzxid = c->context->zxid;
     n.mtime = c->context->time_ms;
@@ -248,6 +255,7 @@ static void apply_acl(struct change *c, const struct op *op)
         c->context->tally->acl_zxid = c->context->zxid;
     n.acl = op->acl.list;
     n.aversion = op->acl.version;
+    note_prior(c, op, &n);
     put_node(c, &n);
 }
 
@@ -297,6 +305,7 @@ static void apply_delete(struct change *c, const struct op *op)
     CHECK(n.children == 0); /* T3 */
     charge(c, cost_of_load(&n));
     if (note_private(c, n.acl)) c->context->tally->private_deleted_zxid = c->context->zxid;
+    note_prior(c, op, &n);
     if (c->context->deletions != NULL) deletions_add(c->context->deletions, op->path, &n);
     account(c, op->path, -1, -(int64_t) n.data.len);
     expiry_forget(c, op->path, &n);

@@ -15,6 +15,7 @@
 #include "core/kv/kv.h"
 #include "core/tree/deletions.h"
 #include "core/tree/op.h"
+#include "core/tree/priors.h"
 
 /* Who may what: core/access. */
 #define TREE_ACCESS "/tidelock/access"
@@ -55,6 +56,7 @@ struct tree_context {
     uint32_t level;           /* that the state stands at; for the ops of sessions */
     struct buf *deleted;      /* receives a struct deleted_ephemeral for each; may be NULL */
     struct deletions *deletions; /* receives every deleted node; may be NULL */
+    struct priors *priors;       /* receives what the ops replace; may be NULL */
     struct buf *emptied; /* receives the path of a container that loses its last child; may be NULL */
     uint64_t *cost; /* receives the cost of the op's existing nodes (tx_meter.h); may be NULL */
     /* The hash of the last large cell that was rewritten. NULL while few cells are changed. */

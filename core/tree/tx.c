@@ -538,8 +538,8 @@ int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t versio
         err = tx_check_quotas(t, path, 0, data.len - n.data.len);
     }
     if (err != 0) return err;
+    if ((flags & TX_TRANSIENT) == 0) tx_keep(t, path, &n); /* first, so that the set has a history */
     tx_append(t, &(struct op){ .kind = OP_SET, .path = path, .data = data });
-    if ((flags & TX_TRANSIENT) == 0) tx_keep(t, path, &n);
     return 0;
 }
 

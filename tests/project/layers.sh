@@ -19,7 +19,7 @@ allowed() {
     client="core/rpc core/tls core/client/protocol core/client"
     lua="lua/sandbox lua/api lua/host"
     loop="core/server/net core/server/setup core/server/loop"
-    service="$machine $lua $loop core/watch core/tls core/state core/health core/server/clients"
+    service="$machine $lua $loop core/watch core/tls core/state core/health core/history core/server/clients"
     command="$client core/health cli cli/common"
     case "$1" in
     core/base | core/scheduler | core/paxos | core/kv | core/rpc | core/jute | core/tls | core/sasl | core/health) ;;
@@ -30,6 +30,7 @@ allowed() {
     core/watch) echo "$state core/machine core/scheduler" ;;
     core/resolver) echo "$state core/machine core/scheduler $(subjects_before all)" ;;
     core/resolver/*) subjects_before "${1##*/}" && echo "$machine" ;; # not inside.h, see below
+    core/history) echo "$state core/machine" ;;
     core/backup) echo "core/kv core/tree core/machine" ;;
     core/archive) echo "core/kv core/tree core/access core/machine core/backup" ;;
     core/replica) echo "$machine core/paxos" ;;
@@ -45,11 +46,11 @@ allowed() {
     core/server/net) echo "core/scheduler core/replica core/tls" ;;
     core/server/setup) echo "$client core/access core/health core/machine core/paxos core/server/net" ;;
     core/server/peers) echo "core/tls core/paxos core/replica core/server/net core/server/setup" ;;
-    core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/server/peers" ;;
+    core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/history core/server/peers" ;;
     core/server/clients) echo "$service core/backup" ;;
     core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
     core/server/clients/zookeeper) echo "$service core/sasl core/jute" ;;
-    core/server/admin) echo "$machine $lua $loop core/tls core/health core/server/peers core/server/clients" ;;
+    core/server/admin) echo "$machine $lua $loop core/tls core/health core/history core/server/peers core/server/clients" ;;
     core/server) echo "$service core/rpc core/sasl core/jute core/backup core/replica core/log core/server/peers \
 core/archive core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     core/offline) echo "$service core/sasl core/backup core/archive core/replica core/log core/paxos" ;;
@@ -57,6 +58,7 @@ core/archive core/server/admin core/server/clients/msgpack core/server/clients/z
     cli/common) echo "$client core/health" ;;
     cli/exec) echo "$client cli/common" ;;
     cli/nodes | cli/coordination) echo "$command cli/exec" ;;
+    cli/history) echo "$command core/tree core/archive" ;;
     cli/cluster | cli/bench) echo "$command" ;;
     cli/diagnose) echo "$command cli/cluster core/machine" ;;
     cli/auth) echo "$command core/access" ;;

@@ -1,3 +1,4 @@
+#include "core/history/store.h"
 #include "core/server/admin/admin.h"
 
 #include <stdio.h>
@@ -342,6 +343,8 @@ static void on_note(void *ctx, uint32_t from, struct bytes note)
     const struct bytes body = bytes_of(note.ptr + 1, note.len - 1);
 
     if (note.ptr[0] == NOTE_HEALTH) cluster_health_receive(&a->cluster, from, body);
+    if (note.ptr[0] == NOTE_AUTHORS && a->service->history != NULL)
+        history_add_authors(a->service->history, from, body);
     if (note.ptr[0] == NOTE_FIND_SESSIONS) session_lookup_respond(a->service, from, body);
     if (note.ptr[0] != NOTE_FOUND_SESSIONS) return;
     LIST_EACH(at, &a->http_conns)

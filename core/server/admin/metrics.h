@@ -191,6 +191,9 @@
       "1 if the archive lacks a change that was made since the latest scheduled backup. "  \
       "A "                                                                                 \
       "point-in-time restore cannot go past the missing change.")                          \
+    M(GAUGE, node_history_bytes, "", "Disk space that this server's node history takes.")  \
+    M(GAUGE, node_history_failing, "",                                                     \
+      "1 if this server cannot write its node history, which then has a gap.")             \
     M(GAUGE, permissions_unenforced, "",                                                   \
       "1 if users or permission rules exist, but this server does not enforce them. To "   \
       "enforce them, set `access = closed`.")                                              \

@@ -7,6 +7,7 @@
 #include "core/resolver/locks.h"
 #include "core/resolver/background.h"
 #include "core/resolver/timer_failures.h"
+#include "core/history/store.h"
 #include "core/server/admin/admin.h"
 #include "core/server/admin/metrics.h"
 #include "core/server/clients/own_facts.h"
@@ -243,6 +244,14 @@ static void put_archive(struct metrics_out *o, const struct admin *a)
     if (o->metric == METRIC_archive_failing) put(o, facts.archive_error[0] != '\0');
     else if (o->metric == METRIC_archive_gap) put(o, facts.archive_gap);
     else metrics_put(o, (double) facts.archive_delay_ms / 1000, NULL);
+}
+
+static void put_node_history(struct metrics_out *o, const struct admin *a)
+{
+    if (a->service->history == NULL) return;
+    const struct history_stats stats = history_stats(a->service->history);
+
+    put(o, o->metric == METRIC_node_history_bytes ? stats.bytes : stats.error != 0);
 }
 
 static void put_unenforced(struct metrics_out *o, const struct admin *a)
@@ -484,6 +493,9 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put_archive(o, a);
     case METRIC_reboot_unsafe:
         return put_reboot_unsafe(o, a);
+    case METRIC_node_history_bytes:
+    case METRIC_node_history_failing:
+        return put_node_history(o, a);
     case METRIC_permissions_unenforced:
         return put_unenforced(o, a);
     case METRIC_tls_cert_expiry_timestamp_seconds:

@@ -344,6 +344,7 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     s->sweeping = source_of(sweep_step, ACCOUNT_SYSTEM);
     s->reclaiming = source_of(reclaim_step, ACCOUNT_BACKGROUND);
     list_init(&s->conns);
+    list_init(&s->history_reads);
     list_init(&s->dirties);
     list_init(&s->deferred);
     s->sweep_next = &s->conns;

@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_time.h"
+#include "core/history/store.h"
 #include "core/replica/first_slot.h"
 #include "core/server/loop/driver_inside.h"
 #include "core/server/loop/say.h"
@@ -42,6 +43,13 @@ static void wake_loop(void *ctx)
     struct driver *d = ctx;
 
     waker_wake(&d->wake);
+}
+
+static void before_flush(void *ctx)
+{
+    const struct driver *d = ctx;
+
+    if (d->config.history != NULL) history_before_flush(d->config.history);
 }
 
 /* On the log's thread. The log is there once something was submitted to it. */
@@ -84,6 +92,7 @@ static int open_state(struct driver *d, char *why, size_t why_size)
                                          .paces_users = d->config.config->access == ACCESS_CLOSED,
                                          .seed = os_random(),
                                          .audit_ms = driver_audit_ms(d->config.config),
+                                         .before_flush = before_flush,
                                          .on_flushed = wake_loop,
                                          .ctx = d };
 

@@ -56,6 +56,7 @@ struct driver_config {
     struct denials *denials; /* borrowed: core/access/denials.h */
     struct user_shares *shares; /* borrowed: core/access/user_shares.h */
     struct scheduler *scheduler; /* borrowed */
+    struct history_store *history;     /* borrowed, or NULL */
     /* This server is no member any more: it is to stop, and need not hurry. */
     void (*ended)(void *ctx);
     void *ctx;

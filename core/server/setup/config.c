@@ -276,6 +276,8 @@ static void defaults(struct config *c)
         .tree_bytes_max = UINT64_C(16) << 30,
         .log_segment_bytes = 64u << 20,
         .log_keep_bytes = 128u << 20,
+        .history_bytes_max = 1u << 30,
+        .history_hours = 30 * 24,
         .cache_bytes = 64u << 20,
         .recipe_cache_bytes = 256u << 20,
         .audit_hours = 24,

@@ -82,6 +82,8 @@ struct config {
     uint64_t user_max[SHARE_KINDS];          /* one user's shares; 0 = without a limit */
     bool user_connections_given;
     uint64_t log_segment_bytes, log_keep_bytes, cache_bytes, recipe_cache_bytes;
+    uint64_t history_bytes_max; /* 0: it keeps no node history */
+    uint32_t history_hours;
     char archive[CONFIG_PATH_MAX]; /* what is chosen goes there, too; or empty */
     uint64_t archive_bytes_max;    /* 0: half of the archive's file system */
     uint32_t audit_hours; /* the state at rest is read once in so many; 0 = never */

@@ -232,6 +232,12 @@ static const struct config_key keys[] = {
       "need these changes to catch up. Reconnecting clients need them to resume their "
       "watches. Default: 128 MiB",
       AT(log_keep_bytes), .min = 64u << 10, .max = UINT64_C(1) << 40 },
+    { "history-bytes-max", CONFIG_NUMBER,
+      "Size limit of the node history, which also never takes more than an eighth of the free "
+      "disk space. 0 turns the history off and deletes it. Default: 1 GiB",
+      AT(history_bytes_max), .max = UINT64_C(16) << 30 },
+    { "history-hours", CONFIG_NUMBER, "How long the node history keeps a change. Default: 720",
+      AT(history_hours), .min = 1, .max = 24 * 3660 },
     { "cache-bytes", CONFIG_NUMBER, "Size of the in-memory node cache. Default: 64 MiB",
       AT(cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
     { "recipe-cache-bytes", CONFIG_NUMBER,

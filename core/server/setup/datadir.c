@@ -205,7 +205,8 @@ static bool is_ours(const char *name)
 /* It belongs to a server's data, but does not show that there is any. */
 static bool is_side_file(const char *name)
 {
-    return strcmp(name, "audit") == 0 || strcmp(name, "quarantine") == 0;
+    return strcmp(name, "audit") == 0 || strcmp(name, "quarantine") == 0 ||
+           strcmp(name, "history") == 0;
 }
 
 static int move_one(const struct datadir *d, const char *aside, const char *name, char *why)

@@ -59,6 +59,9 @@ CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
     "delete_tree": [(["/apps"], {}), (["/apps"], {"partly": True})],
     "copy": [(["/hidden", "/apps/b"], {}), (["/none", "/apps/b"], {})],
     "quota.set": [(["/apps"], {"nodes": 5})],
+    "history": [(["/hidden"], {}), (["/none"], {}), (["/"], {"recursive": True})],
+    "history.get": [(["/hidden"], {"zxid": 1}), (["/none"], {"time_ms": 1})],
+    "history.erase": [(["/apps"], {})],
     "mirror.enable": [(["/apps"], {})], "mirror.disable": [(["/apps"], {})],
     "multi": [([[op]], {}) for op in (
         ["create", "/hidden/a", b""], ["set", "/hidden", b""], ["delete", "/hidden"],

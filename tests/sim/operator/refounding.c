@@ -8,6 +8,7 @@
 #include "core/replica/refound.h"
 #include "tests/sim/operator/admin.h"
 #include "tests/sim/checks/checks.h"
+#include "tests/sim/checks/past_values.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/server/effects.h"
 #include "tests/sim/operator/refounding.h"
@@ -68,6 +69,7 @@ void node_refound(struct server *n, uint64_t zxid, uint64_t round)
     machine_refound(&m, &alone, zxid);
     slot = machine_slot(&m);
     machine_fini(&m);
+    past_values_free(n); /* a recovery replays the log without it */
     kv_overlay_move(&n->applied, &n->flushed, 0);
     disk_begin_at(n, (struct ballot){ round, n->id }, slot);
 

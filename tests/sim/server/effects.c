@@ -4,6 +4,7 @@
 #include "core/base/errors.h"
 #include "tests/sim/operator/admin.h"
 #include "tests/sim/checks/checks.h"
+#include "tests/sim/checks/past_values.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/server/effects.h"
 #include "tests/sim/scenarios/scenario_requests.h"
@@ -133,6 +134,7 @@ static void io_txn(void *ctx, const struct txn *t, uint64_t zxid)
     CHECK(n->zxid_told == 0 || zxid == n->zxid_told + 1);
     n->zxid_told = zxid;
     cpu_time_applied(n, t);
+    past_values_txn(n, t, zxid);
     front_txn(n, t, zxid);
 }
 

@@ -7,6 +7,7 @@
 #include "lua/host/host.h"
 #include "tests/sim/operator/admin.h"
 #include "tests/sim/checks/checks.h"
+#include "tests/sim/checks/past_values.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/server/effects.h"
 #include "tests/sim/faults/faults.h"
@@ -134,6 +135,7 @@ void node_durable(struct server *n)
 
 static void write_behind(struct server *n)
 {
+    past_values_flush(n);
     kv_overlay_move(&n->applied, &n->flushed, 0);
     sim_trim(n, machine_slot(replica_machine(n->replica)));
 }
@@ -326,6 +328,7 @@ void node_crash(struct server *n)
     host_free(n->host);
     disk_crash(n);
     memory_store_crash(&n->store);
+    past_values_crash(n);
     kv_overlay_clear(&n->applied);
     for (uint32_t id = 1; id <= w->options.nodes; id++) {
         struct server *peer = &w->nodes[id - 1];
@@ -343,6 +346,7 @@ void node_wipe(struct server *n)
     disk_format(&n->disk, n->id);
     kv_overlay_clear(&n->flushed);
     n->trimmed = n->history = 0;
+    past_values_free(n);
     n->level_stored = 0;
     n->state_damaged = false;
 }
@@ -396,6 +400,7 @@ void node_fini(struct server *n)
     for (size_t i = 0; i < SIM_SLOTS_MAX; i++) blob_unref(n->slots[i].proposal.batch);
     free(n->slots);
     free(n->deferred);
+    past_values_free(n);
     kv_overlay_fini(&n->applied);
     kv_overlay_fini(&n->flushed);
     memory_store_fini(&n->store);

@@ -92,6 +92,7 @@ struct server {
     uint64_t flush_from_us; /* nothing is written behind before */
 
     /* For the checks. */
+    struct past_values *past_values;
     uint64_t history;  /* hash of the valid batches applied, in order */
     uint64_t expected; /* as leader: the history that the next batch is computed on */
     struct ballot expected_reign;

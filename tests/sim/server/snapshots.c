@@ -6,6 +6,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "tests/sim/checks/checks.h"
+#include "tests/sim/checks/past_values.h"
 #include "tests/sim/server/effects.h"
 #include "tests/sim/server/front.h"
 #include "tests/sim/server/snapshots.h"
@@ -83,6 +84,7 @@ static int on_install(void *ctx, uint64_t slot)
     n->cold.is_ahead = true; /* it serves no client before this turn has ended */
     trace(n->world, "node %u takes up the state of slot %" PRIu64, n->id, slot);
     front_installed(n);
+    past_values_flush(n);
     return memory_store_hooks(&n->store).install(&n->store, slot);
 }
 

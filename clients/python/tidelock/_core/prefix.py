@@ -11,8 +11,10 @@ PATH_BYTES_MAX = 1024
 # How many leading arguments of a method, or of an operation of `multi`, are paths.
 _PATH_COUNTS = {"copy": 2, **dict.fromkeys((
     "create", "set", "delete", "touch", "delete_tree", "get", "stat", "children", "tree", "check",
-    "absent", "guard", "sequence", "watch", "mirror.enable", "mirror.disable", "quota.set"), 1)}
-_LISTS = {"multi": "results", "tree": "nodes"}  # the field of a result whose entries have paths
+    "absent", "guard", "sequence", "watch", "mirror.enable", "mirror.disable", "quota.set",
+    "history", "history.get", "history.erase"), 1)}
+# The field of a result whose entries have paths.
+_LISTS = {"multi": "results", "tree": "nodes", "history": "changes"}
 
 
 class Prefix:

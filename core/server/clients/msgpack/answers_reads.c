@@ -9,6 +9,7 @@
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/mirror_leases.h"
 #include "core/server/clients/msgpack/grants.h"
+#include "core/server/clients/msgpack/history.h"
 #include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
@@ -285,6 +286,9 @@ int answer_read(struct buf *out, struct job *j)
     case METHOD_QUOTA_LIST:
         answer_quotas(out, j);
         return 0;
+    case METHOD_HISTORY:
+    case METHOD_HISTORY_GET:
+        return history_answer(out, j);
     case METHOD_MIRROR_LIST:
         mirrors_answer_list(out, j);
         return 0;

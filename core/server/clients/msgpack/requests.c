@@ -4,6 +4,7 @@
 
 #include "core/server/clients/mirror_leases.h"
 #include "core/server/clients/msgpack/grants.h"
+#include "core/server/clients/msgpack/history.h"
 #include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/clients/msgpack/rules.h"
@@ -151,6 +152,10 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
         return requests_watch_many(v, j);
     case METHOD_UNWATCH:
         return requests_unwatch(v, j);
+    case METHOD_HISTORY:
+    case METHOD_HISTORY_GET:
+    case METHOD_HISTORY_ERASE:
+        return history_request(q, v, j);
     case METHOD_MIRROR_ENABLE:
         return mirrors_enable(q, v, j);
     case METHOD_MIRROR_DISABLE:

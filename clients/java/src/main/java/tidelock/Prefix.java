@@ -21,7 +21,7 @@ record Prefix(String root) {
     /** The protocol methods, and the operations of multi, whose first argument is a path. */
     private static final Set<String> WITH_PATH = Set.of("create", "set", "delete", "touch", "delete_tree", "copy",
             "get", "stat", "children", "tree", "check", "absent", "sequence", "acl", "restore", "watch",
-            "mirror.enable", "mirror.disable", "quota.set");
+            "mirror.enable", "mirror.disable", "quota.set", "history", "history.get", "history.erase");
 
     static Prefix of(String root) {
         if (root == null || root.isEmpty()) {
@@ -72,7 +72,8 @@ record Prefix(String root) {
         if (root.isEmpty()) {
             return result;
         }
-        String field = method.equals("multi") ? "results" : method.equals("tree") ? "nodes" : null;
+        String field = method.equals("multi") ? "results" : method.equals("tree") ? "nodes"
+                : method.equals("history") ? "changes" : null;
         if (field != null) {
             return Values.with(result, field, Values.list(result.get(field)).stream().map(this::stripEntry).toList());
         }

@@ -1,0 +1,28 @@
+/* entries.h -- what the history commands share: the flag --at, and reading a history page by page. */
+#ifndef CLI_HISTORY_ENTRIES_H
+#define CLI_HISTORY_ENTRIES_H
+
+#include "cli/common/remote.h"
+
+struct moment {
+    const char *field; /* "zxid" or "time_ms", as the protocol names it */
+    uint64_t value;
+};
+
+/* Reads --at. Returns 0, or prints the mistake and returns the exit status. */
+int moment_parse(const struct options *o, struct moment *m);
+
+struct entries {
+    bool (*each)(void *ctx, const msgpack_object *entry); /* false: stop */
+    void *ctx;
+    uint64_t page_size; /* 0: the server's default */
+    bool is_partial;    /* the result: permissions have hidden some entries */
+};
+
+/* Visits the entries of the command's path, the newest first. Returns 0, or an error code with
+ * remote->message. */
+int entries_read(const struct options *o, struct remote *remote, struct entries *e);
+bool entry_is(const msgpack_object *entry, const char *kind);
+bool entry_is_change(const msgpack_object *entry);
+
+#endif

@@ -1,0 +1,148 @@
+/* history.c -- the commands `history`, `get --at` and `forget`. */
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "cli/commands.h"
+#include "cli/common/ask.h"
+#include "cli/common/fields.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/history/entries.h"
+#include "core/base/escape.h"
+#include "core/base/utf8.h"
+
+enum { LIMIT_DEFAULT = 20, SHOWN_BYTES_MAX = 200 };
+
+struct listing {
+    const struct options *o;
+    struct buf text;
+    uint64_t left;
+    bool is_cut;
+};
+
+static void put_named(struct buf *text, const char *label, struct bytes name)
+{
+    if (name.len == 0) return;
+    buf_printf(text, "  %s ", label);
+    escape_put(text, name);
+}
+
+static void put_value(struct buf *text, const char *label, struct bytes data)
+{
+    const struct bytes shown = utf8_head(data, SHOWN_BYTES_MAX);
+
+    buf_printf(text, "    %s %s", label, data.ptr == NULL ? "null" : "\"");
+    if (data.ptr != NULL) {
+        escape_put(text, shown);
+        buf_put_u8(text, '"');
+    }
+    if (shown.len < data.len) buf_printf(text, "... (%zu bytes)", data.len);
+    buf_put_u8(text, '\n');
+}
+
+static void put_gap(struct buf *text, const msgpack_object *entry)
+{
+    const uint64_t from_ms = field_uint(entry, "from_time_ms");
+
+    if (from_ms == 0) buf_put_text(text, "    this server has no history up to here\n");
+    else
+        buf_printf(text,
+                   "    this server has no history from %s to here; another one may\n",
+                   report_time(from_ms).text);
+}
+
+static void put_entry(struct buf *text, const msgpack_object *entry)
+{
+    buf_printf(text, "%s  zxid %" PRIu64 "  ",
+               report_time(field_uint(entry, "time_ms")).text, field_uint(entry, "zxid"));
+    escape_put(text, field_bytes(entry, "kind"));
+    buf_put_u8(text, ' ');
+    escape_put(text, field_bytes(entry, "path"));
+    put_named(text, "user", field_bytes(entry, "user"));
+    put_named(text, "client", field_bytes(entry, "client"));
+    put_named(text, "recipe", field_bytes(entry, "recipe"));
+    buf_put_u8(text, '\n');
+    if (entry_is(entry, "set") || entry_is(entry, "delete"))
+        put_value(text, "old", field_bytes(entry, "old"));
+    if (entry_is(entry, "set") || entry_is(entry, "create"))
+        put_value(text, "new", field_bytes(entry, "new"));
+    if (entry_is(entry, "gap")) put_gap(text, entry);
+    if (entry_is(entry, "forgotten"))
+        buf_put_text(
+            text,
+            "    this change and the node's earlier ones were discarded to save space\n");
+}
+
+static bool list_entry(void *ctx, const msgpack_object *entry)
+{
+    struct listing *l = ctx;
+
+    l->is_cut = l->left == 0;
+    if (l->is_cut) return false;
+    l->left--;
+    if (l->o->json) json_put_line(&l->text, entry);
+    else put_entry(&l->text, entry);
+    return true;
+}
+
+int command_history(const struct options *o)
+{
+    struct listing l = { .o = o, .left = options_number(o, FLAG_LIMIT, LIMIT_DEFAULT) };
+    struct entries e = { .each = list_entry, .ctx = &l, .page_size = l.left + 1 };
+    struct remote remote;
+    int code = remote_open(&remote, o, 0);
+
+    if (code != 0) return ask_fail(o, code, remote.message);
+    code = entries_read(o, &remote, &e);
+    const bool is_empty = l.text.len == 0;
+    const int status = ask_conclude(o, &remote, code, &l.text);
+
+    if (status != 0) return status;
+    if (l.is_cut)
+        report_note(o->command, "there are older entries: raise --limit to see them");
+    if (e.is_partial) report_note(o->command, "changes that you may not read were omitted");
+    else if (is_empty)
+        report_note(o->command,
+                    "no changes are recorded for this path; ephemeral and sequential "
+                    "nodes, locks and /tidelock have no history");
+    return 0;
+}
+
+static void print_value(void *ctx, const msgpack_object *result)
+{
+    const struct printer *p = ctx;
+    const struct bytes data = field_bytes(result, "data");
+
+    if (!p->o->json) {
+        buf_put_bytes_raw(p->text, data);
+        if (isatty(STDOUT_FILENO)) buf_put_u8(p->text, '\n');
+        return;
+    }
+    json_put_after(p->text, "{\"path\":", p->o->words[0]);
+    json_put_data_member(p->text, data);
+    buf_put_text(p->text, "}\n");
+}
+
+int command_get_now_or_at(const struct options *o)
+{
+    struct moment at;
+    struct ask a;
+
+    if (!options_given(o, FLAG_AT)) return command_get(o);
+    const int status = moment_parse(o, &at);
+
+    if (status != 0) return status;
+    ask_init_with(&a, o, METHOD_HISTORY_GET, false, bytes_str(o->words[0]));
+    ask_level(&a);
+    ask_option_uint(&a, at.field, at.value);
+    return ask_finish(&a, print_value);
+}
+
+int command_forget(const struct options *o)
+{
+    struct ask a;
+
+    ask_init_with(&a, o, METHOD_HISTORY_ERASE, true, bytes_str(o->words[0]));
+    ask_switch(&a, FLAG_RECURSIVE, "recursive");
+    return ask_finish(&a, ask_print_json);
+}

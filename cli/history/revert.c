@@ -1,0 +1,264 @@
+/* revert.c -- `tidelock revert`: undoes recorded changes with conditional writes.
+ *
+ * It first reads the changes and checks every node, so that most refusals write nothing. */
+#include <inttypes.h>
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/commands.h"
+#include "cli/common/ask.h"
+#include "cli/common/fetch.h"
+#include "cli/common/fields.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/history/entries.h"
+#include "core/base/escape.h"
+#include "core/tree/id_sequence.h"
+
+struct undo {
+    char *path;
+    bool exists;   /* after its latest change, */
+    uint64_t zxid; /* which is this one */
+    bool existed;  /* at the moment, with these properties */
+    bool is_null, is_container, is_private;
+    uint64_t ttl_ms;
+    struct buf data;
+    uint64_t version; /* now */
+    bool is_done;
+};
+
+struct plan {
+    const struct options *o;
+    struct remote remote;
+    struct moment at; /* `field` is NULL until the latest change is known */
+    void *by_path;    /* a tsearch() tree of `undos` */
+    struct undo **undos;
+    size_t count;
+    bool is_incomplete, has_skipped_gap;
+    struct buf text;
+};
+
+/* --- reading the changes --- */
+
+static int compare_paths(const void *a, const void *b)
+{
+    return strcmp(((const struct undo *) a)->path, ((const struct undo *) b)->path);
+}
+
+static int compare_pointers(const void *a, const void *b)
+{
+    return compare_paths(*(struct undo *const *) a, *(struct undo *const *) b);
+}
+
+static void undo_free(void *undo)
+{
+    struct undo *u = undo;
+
+    free(u->path);
+    buf_fini(&u->data);
+    free(u);
+}
+
+static struct undo *undo_of(struct plan *p, const msgpack_object *entry)
+{
+    const struct bytes path = field_bytes(entry, "path");
+    struct undo *u = mem_zalloc(sizeof *u);
+
+    u->path = memcpy(mem_zalloc(path.len + 1), path.ptr, path.len);
+    u->exists = !entry_is(entry, "delete");
+    u->zxid = field_uint(entry, "zxid");
+    struct undo **known = tsearch(u, &p->by_path, compare_paths);
+
+    CHECK(known != NULL);
+    if (*known != u) {
+        undo_free(u);
+        return *known;
+    }
+    p->undos = mem_grow(p->undos, (p->count + 1) * sizeof p->undos[0]);
+    return p->undos[p->count++] = u;
+}
+
+static bool take_entry(void *ctx, const msgpack_object *entry)
+{
+    struct plan *p = ctx;
+
+    if (p->at.field == NULL && entry_is(entry, "gap")) return p->has_skipped_gap = true;
+    if (p->at.field == NULL)
+        p->at = (struct moment){ "zxid", field_uint(entry, "zxid") - 1 };
+    if (field_uint(entry, p->at.field) <= p->at.value) return false;
+    p->is_incomplete = !entry_is_change(entry);
+    if (p->is_incomplete) return false;
+    struct undo *u = undo_of(p, entry);
+    const struct bytes old = field_bytes(entry, "old");
+
+    u->existed = !entry_is(entry, "create");
+    u->is_null = old.ptr == NULL;
+    u->is_container = field_is_true(entry, "container");
+    u->is_private |= field_is_true(entry, "private");
+    u->ttl_ms = field_uint(entry, "ttl");
+    buf_clear(&u->data);
+    buf_put_bytes_raw(&u->data, old);
+    return true;
+}
+
+static int refuse(struct plan *p, int code, const char *path, const char *why)
+{
+    snprintf(p->remote.message, sizeof p->remote.message, "%s %s",
+             escape_text(bytes_str(path)).text, why);
+    return code;
+}
+
+static int read_plan(struct plan *p)
+{
+    struct entries e = { .each = take_entry, .ctx = p };
+    const char *path = p->o->words[0];
+    const int code = entries_read(p->o, &p->remote, &e);
+
+    if (code != 0) return code;
+    if (e.is_partial)
+        return refuse(p, ERR_NOT_PERMITTED, path, "has changes that you may not read");
+    if (p->is_incomplete)
+        return refuse(p, ERR_LAGGED, path,
+                      "has an incomplete history: see `tidelock history`");
+    if (p->at.field == NULL) return refuse(p, ERR_NO_NODE, path, "has no recorded change");
+    if (p->count > 0) qsort(p->undos, p->count, sizeof p->undos[0], compare_pointers);
+    return 0;
+}
+
+/* --- checking --- */
+
+static int check_against(struct plan *p, struct undo *u, const struct fetched_node *now)
+{
+    const struct bytes data = buf_bytes(&now->data);
+    uint64_t last;
+
+    if (u->exists != (now->czxid != 0 || now->mzxid != 0) ||
+        (u->exists && now->mzxid != u->zxid))
+        return refuse(p, ERR_BAD_VERSION, u->path,
+                      "has changed since its last recorded change");
+    u->version = now->version;
+    u->is_done = u->exists == u->existed && u->is_null != now->has_data &&
+                 bytes_equal(data, buf_bytes(&u->data));
+    if (!u->exists && !u->existed) u->is_done = true;
+    if (u->is_done) return 0;
+    if (id_sequence_last(data, &last) || id_sequence_last(buf_bytes(&u->data), &last))
+        return refuse(p, ERR_REFUSED, u->path, "is an ID sequence, which must not go back");
+    if (!u->exists && u->is_private) {
+        return refuse(
+            p, ERR_REFUSED, u->path,
+            "had a ZooKeeper ACL, and would return without it: read it with `get --at`, "
+            "and create it with a ZooKeeper client");
+    }
+    return 0;
+}
+
+static int check(struct plan *p, struct undo *u)
+{
+    struct fetched_node now = { 0 };
+    int code = fetch_node(p->o, &p->remote, &now, "%s", u->path);
+
+    if (code == 0 || code == ERR_NO_NODE) code = check_against(p, u, &now);
+    buf_fini(&now.data);
+    return code;
+}
+
+/* --- writing --- */
+
+static void print_undo(struct plan *p, const struct undo *u)
+{
+    const char *action = !u->existed ? "delete" : u->exists ? "set" : "create";
+
+    if (p->o->json) {
+        json_put_after(&p->text, "{\"kind\":", action);
+        json_put_after(&p->text, ",\"path\":", u->path);
+        buf_put_text(&p->text, "}\n");
+        return;
+    }
+    buf_printf(&p->text, "%s ", action);
+    escape_put(&p->text, bytes_str(u->path));
+    buf_put_u8(&p->text, '\n');
+}
+
+static void ignore_result(void *ctx, const msgpack_object *result)
+{
+    (void) ctx;
+    (void) result;
+}
+
+static int write_undo(struct plan *p, const struct undo *u)
+{
+    const enum method method = !u->existed ? METHOD_DELETE
+                               : u->exists ? METHOD_SET
+                                           : METHOD_CREATE;
+    struct ask a;
+
+    ask_init_with(&a, p->o, method, true, bytes_str(u->path));
+    if (u->existed) {
+        if (u->is_null) pack_nil(&a.params);
+        else pack_bin(&a.params, u->data.len > 0 ? buf_bytes(&u->data) : BYTES_LIT(""));
+        a.args_count++;
+    }
+    if (u->exists) {
+        ask_option_uint(&a, "version", u->version);
+    } else {
+        ask_option_true(&a, "parents");
+        if (u->is_container) ask_option_true(&a, "container");
+        if (u->ttl_ms != 0) ask_option_uint(&a, "ttl_ms", u->ttl_ms);
+    }
+    return ask_send_once(&a, &p->remote, ignore_result, NULL);
+}
+
+static int carry_out(struct plan *p, const struct undo *u)
+{
+    int code = options_given(p->o, FLAG_DRY_RUN) ? 0 : write_undo(p, u);
+
+    if (code == ERR_NO_NODE && !u->existed)
+        code = 0; /* a container goes with its last child */
+    if (code == 0) print_undo(p, u);
+    return code;
+}
+
+/* Parents are created before their children, and deleted after them. */
+static int revert(struct plan *p)
+{
+    int code = read_plan(p);
+
+    for (size_t i = 0; code == 0 && i < p->count; i++) code = check(p, p->undos[i]);
+    for (size_t i = 0; code == 0 && i < p->count; i++) {
+        if (!p->undos[i]->is_done && p->undos[i]->existed) code = carry_out(p, p->undos[i]);
+    }
+    for (size_t i = p->count; code == 0 && i-- > 0;) {
+        if (!p->undos[i]->is_done && !p->undos[i]->existed)
+            code = carry_out(p, p->undos[i]);
+    }
+    return code;
+}
+
+static void print_notes(const struct plan *p, int code)
+{
+    const char *command = p->o->command;
+
+    if (code == 0 && p->text.len == 0) report_note(command, "there is nothing to undo");
+    if (code == 0 && p->has_skipped_gap)
+        report_note(command,
+                    "this server's history has a gap after the change that was undone");
+    if (code != 0 && p->text.len > 0 && !options_given(p->o, FLAG_AT))
+        report_note(command, "to undo the rest, repeat it with --at %" PRIu64, p->at.value);
+}
+
+int command_revert(const struct options *o)
+{
+    struct plan p = { .o = o };
+    int code = options_given(o, FLAG_AT) ? moment_parse(o, &p.at) : 0;
+
+    if (code != 0) return code;
+    code = remote_open(&p.remote, o, SESSION_TIMEOUT_DEFAULT_MS);
+    if (code != 0) return ask_fail(o, code, p.remote.message);
+    code = revert(&p);
+    print_notes(&p, code);
+    if (code != 0) (void) report_write(o->command, buf_bytes(&p.text));
+    tdestroy(p.by_path, undo_free);
+    free(p.undos);
+    return ask_conclude(o, &p.remote, code, &p.text);
+}

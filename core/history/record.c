@@ -1,0 +1,169 @@
+#include "core/history/record.h"
+
+#include "core/base/cursor.h"
+#include "core/base/hash.h"
+#include "core/base/limits.h"
+
+enum { /* offsets in a record */
+       AT_KIND = 4,
+       AT_ORIGIN = 5,
+       AT_LIFE = 6,
+       AT_ZXID = 7,
+       AT_TIME = 15,
+       AT_SESSION = 23,
+       AT_CZXID = 31,
+       AT_CTIME = 39,
+       AT_VERSION = 47,
+       AT_INDEX = 51,
+       RECORD_HEAD_BYTES = 55,
+       CHECKSUM_BYTES = 8,
+};
+
+static void put_head(uint8_t *head, const struct record *r)
+{
+    head[AT_KIND] = (uint8_t) r->kind;
+    head[AT_ORIGIN] = (uint8_t) r->origin;
+    head[AT_LIFE] = r->life;
+    put_u64(head + AT_ZXID, r->zxid);
+    put_u64(head + AT_TIME, r->time_ms);
+    put_u64(head + AT_SESSION, r->session);
+    put_u64(head + AT_CZXID, r->czxid);
+    put_u64(head + AT_CTIME, r->ctime_ms);
+    put_u32(head + AT_VERSION, r->version);
+    put_u32(head + AT_INDEX, r->index);
+}
+
+void record_encode(struct buf *out, const struct record *r)
+{
+    uint8_t *head =
+        cursor_begin(out, 8,
+                     RECORD_HEAD_BYTES + r->path.len + r->acl.len + r->user.len +
+                         r->old.len + r->new.len + r->client.len + r->recipe.len);
+    uint8_t *at = cursor_bytes(cursor_bytes(head + RECORD_HEAD_BYTES, r->path), r->acl);
+
+    put_head(head, r);
+    at = cursor_bytes(cursor_uint(at, r->life_ms), r->user);
+    at = cursor_bytes(cursor_bytes(at, r->old), r->new);
+    if (r->client.ptr != NULL) at = cursor_bytes(cursor_bytes(at, r->client), r->recipe);
+    put_u32(head, (uint32_t) (at - head));
+    cursor_end(out, at);
+}
+
+void record_copy_with_author(struct buf *out, struct bytes raw, struct bytes author)
+{
+    uint8_t *head = cursor_begin(out, 0, raw.len + author.len);
+
+    cursor_end(out, cursor_raw(cursor_raw(head, raw), author));
+    put_u32(head, (uint32_t) (raw.len + author.len));
+}
+
+bool record_peek(struct reader *from, struct record *r)
+{
+    const size_t left = reader_left(from);
+    const uint8_t *head = from->at;
+
+    if (left < RECORD_HEAD_BYTES) return false;
+    const size_t size = get_u32(head);
+
+    if (size < RECORD_HEAD_BYTES || size > left) return false;
+    struct reader rest = { .at = head + RECORD_HEAD_BYTES, .end = head + size };
+
+    r->raw = bytes_of(head, size);
+    r->kind = (enum record_kind) head[AT_KIND];
+    r->origin = head[AT_ORIGIN];
+    r->zxid = get_u64(head + AT_ZXID);
+    r->time_ms = get_u64(head + AT_TIME);
+    r->index = get_u32(head + AT_INDEX);
+    r->path = read_bytes(&rest, LONG_PATH_BYTES_MAX);
+    r->acl = read_bytes(&rest, size);
+    if (rest.bad || r->path.len == 0 || r->origin > NODES_MAX) return false;
+    if (r->kind < RECORD_CREATE || r->kind > RECORD_GAP) return false;
+    from->at += size;
+    return true;
+}
+
+bool record_decode_rest(struct record *r)
+{
+    const uint8_t *head = r->raw.ptr;
+    struct reader rest = { .at = head + RECORD_HEAD_BYTES, .end = head + r->raw.len };
+
+    r->life = head[AT_LIFE];
+    r->session = get_u64(head + AT_SESSION);
+    r->czxid = get_u64(head + AT_CZXID);
+    r->ctime_ms = get_u64(head + AT_CTIME);
+    r->version = get_u32(head + AT_VERSION);
+    (void) read_bytes(&rest, SIZE_MAX);
+    (void) read_bytes(&rest, SIZE_MAX);
+    r->life_ms = read_uint(&rest);
+    r->user = read_bytes(&rest, SIZE_MAX);
+    r->old = read_bytes(&rest, SIZE_MAX);
+    r->new = read_bytes(&rest, SIZE_MAX);
+    r->client = r->recipe = (struct bytes){ 0 };
+    if (reader_left(&rest) > 0) {
+        r->client = read_bytes(&rest, SIZE_MAX);
+        r->recipe = read_bytes(&rest, SIZE_MAX);
+    }
+    return reader_done(&rest);
+}
+
+size_t block_begin(struct buf *out)
+{
+    static const uint8_t head[BLOCK_HEAD_BYTES];
+
+    buf_put(out, head, sizeof head);
+    return out->len - sizeof head;
+}
+
+void block_end(struct buf *out, size_t offset, const struct block *b)
+{
+    const uint64_t fields[] = { b->covers.from, b->covers.through, b->covers.from_ms,
+                                b->covers.through_ms, b->erased_zxid };
+    uint8_t *at = cursor_u32(out->ptr + offset + CHECKSUM_BYTES,
+                             (uint32_t) (out->len - offset - BLOCK_HEAD_BYTES));
+
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
+        put_u64(at + 8 * i, fields[i]);
+}
+
+bool block_next(struct reader *from, struct block *b)
+{
+    (void) read_u64(from);
+    const uint32_t size = read_u32(from);
+
+    b->covers.from = read_u64(from);
+    b->covers.through = read_u64(from);
+    b->covers.from_ms = read_u64(from);
+    b->covers.through_ms = read_u64(from);
+    b->erased_zxid = read_u64(from);
+    b->records = read_raw(from, size);
+    return !from->bad && b->covers.from > 0 && b->covers.from - 1 <= b->covers.through;
+}
+
+/* A later format must change the seed, so that each release discards what it cannot read. */
+static uint64_t checksum(const uint8_t *block, const uint8_t *end, uint64_t seed)
+{
+    const uint8_t *from = block + CHECKSUM_BYTES;
+
+    return hash_bytes(bytes_of(from, (size_t) (end - from)), seed);
+}
+
+void blocks_sign(struct buf *blocks, uint64_t seed)
+{
+    struct reader r = reader_of(buf_bytes(blocks));
+    struct block b;
+
+    for (uint8_t *at = blocks->ptr; block_next(&r, &b); at += r.at - at)
+        put_u64(at, checksum(at, r.at, seed));
+}
+
+size_t blocks_verify(struct bytes blocks, uint64_t seed)
+{
+    struct reader r = reader_of(blocks);
+    struct block b;
+    size_t len = 0;
+
+    while (block_next(&r, &b) &&
+           get_u64(blocks.ptr + len) == checksum(blocks.ptr + len, r.at, seed))
+        len = (size_t) (r.at - blocks.ptr);
+    return len;
+}

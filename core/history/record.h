@@ -1,0 +1,81 @@
+/* record.h -- one entry of a node's history, and the blocks in which entries are stored.
+ *
+ *     block   checksum u64 | size u32 | from u64 | through u64 | from_ms u64 | through_ms u64 |
+ *             erased_zxid u64 | records of that size
+ *     record  size u32 | kind u8 | origin u8 | life u8 | zxid u64 | time_ms u64 | session u64 |
+ *             czxid u64 | ctime_ms u64 | version u32 | index u32 | path | acl | life_ms | user |
+ *             old | new | optionally client | recipe
+ *
+ * Other numbers and bytes are encoded as in bytes.h. A block has every record of the transactions
+ * `from` to `through`, except those that a later marker accounts for. What lies between two blocks
+ * is unknown. Pure. */
+#ifndef CORE_HISTORY_RECORD_H
+#define CORE_HISTORY_RECORD_H
+
+#include "core/base/bytes.h"
+
+enum record_kind {
+    RECORD_CREATE = 1,
+    RECORD_SET,
+    RECORD_DELETE,
+    RECORD_ACL,         /* the node became private; it is never shown */
+    RECORD_FORGOTTEN,   /* this change of the node and all earlier ones were discarded */
+    RECORD_ERASED,      /* a user erased the node's earlier changes, */
+    RECORD_ERASED_TREE, /* or those of its whole subtree */
+    RECORD_GAP, /* only in results: nothing is known from `czxid` and `ctime_ms` on */
+};
+
+struct record {
+    enum record_kind kind;
+    uint32_t origin; /* the server that the client used; 0: none */
+    uint64_t zxid;
+    uint32_t index; /* among the records of its transaction */
+    uint64_t time_ms, session;
+    uint64_t czxid, ctime_ms, life_ms; /* of the node, like `life` */
+    uint8_t life;
+    uint32_t version; /* after the change; before it for a deletion */
+    struct bytes path, user, old, new, client, recipe;
+    struct bytes acl; /* that a reader must pass; empty: none */
+    struct bytes raw; /* set by decoding: all of the record */
+};
+
+void record_encode(struct buf *out, const struct record *r); /* appends */
+/* Appends a decoded record that has no client yet, with the encoded client and recipe. */
+void record_copy_with_author(struct buf *out, struct bytes raw, struct bytes author);
+/* Decodes `raw`, `kind`, `origin`, `zxid`, `index`, `time_ms`, `path` and `acl` of the next record.
+ * False at the end, and for bytes that are no record. */
+bool record_peek(struct reader *from, struct record *r);
+/* Decodes the other fields of a record that was peeked at. False if they are malformed. */
+bool record_decode_rest(struct record *r);
+
+static inline bool record_is_erasure(const struct record *r)
+{
+    return r->kind == RECORD_ERASED || r->kind == RECORD_ERASED_TREE;
+}
+
+/* The transactions that a block or a segment covers. It is empty if `from` is `through` + 1. */
+struct coverage {
+    uint64_t from, through;
+    uint64_t from_ms, through_ms;
+};
+
+struct block {
+    struct coverage covers;
+    uint64_t erased_zxid; /* of the cluster's last erasure before the block; 0: none */
+    struct bytes records;
+};
+
+enum { BLOCK_HEAD_BYTES = 8 + 4 + 5 * 8 };
+
+/* Returns the block's offset for block_end(). The caller appends the records in between. */
+size_t block_begin(struct buf *out);
+void block_end(struct buf *out, size_t offset, const struct block *b);
+/* False at the end, and for bytes that are no block. It ignores the checksum. */
+bool block_next(struct reader *from, struct block *b);
+
+/* Sets the checksums. `seed` identifies the data directory, so that no other one accepts them. */
+void blocks_sign(struct buf *blocks, uint64_t seed);
+/* The length of the leading blocks whose checksums are right. */
+size_t blocks_verify(struct bytes blocks, uint64_t seed);
+
+#endif

@@ -1,0 +1,147 @@
+#include "core/history/recorder.h"
+
+#include "core/tree/path.h"
+#include "core/tree/priors.h"
+
+void recorder_fini(struct recorder *r)
+{
+    buf_fini(&r->blocks);
+}
+
+void erasure_encode(struct buf *out, struct bytes path, bool recursive)
+{
+    buf_put_u8(out, recursive ? 'r' : 'n');
+    buf_put_bytes_raw(out, path);
+}
+
+static void end_block(struct recorder *r)
+{
+    if (r->is_open) block_end(&r->blocks, r->block_offset, &r->block);
+    r->is_open = false;
+}
+
+static void begin_block(struct recorder *r, uint64_t from, uint64_t time_ms)
+{
+    r->block = (struct block){ .covers = { from, from - 1, time_ms, time_ms },
+                               .erased_zxid = r->erased_zxid };
+    r->block_offset = block_begin(&r->blocks);
+    r->is_open = true;
+}
+
+/* Only the state tells whether the missed transactions erased something. If the next one is an
+ * erasure itself, a count of one shows that it is the first. */
+static void resume(struct recorder *r, struct kv_view *view, uint64_t from,
+                   uint64_t time_ms)
+{
+    struct node n;
+    const bool found = node_find(view, BYTES_LIT(ERASURES_PATH), &n);
+
+    end_block(r);
+    r->erased_zxid = found && !(n.pzxid == from && n.created == 1) ? n.pzxid : 0;
+    r->has_news = true;
+    begin_block(r, from, time_ms);
+}
+
+void recorder_reach(struct recorder *r, struct kv_view *view, uint64_t zxid,
+                    uint64_t time_ms)
+{
+    if (zxid != r->zxid) resume(r, view, zxid + 1, time_ms);
+    r->zxid = zxid;
+}
+
+static struct bytes user_name(struct recorder *r, struct kv_view *view, uint64_t by)
+{
+    struct access_principal *user = &r->users[by % RECORDER_USERS];
+
+    if (by == PRINCIPAL_UNCHECKED) return BYTES_LIT("");
+    if (user->key != by && !principal_find(view, by, user)) user->key = 0;
+    return bytes_str(user->name);
+}
+
+static void describe(struct record *record, const struct prior *p)
+{
+    const struct node *n = &p->node;
+
+    record->kind = p->kind == OP_SET      ? RECORD_SET
+                   : p->kind == OP_CREATE ? RECORD_CREATE
+                   : p->kind == OP_DELETE ? RECORD_DELETE
+                                          : RECORD_ACL;
+    record->path = p->path;
+    record->acl = n->acl;
+    record->old = n->data;
+    record->new = p->kind == OP_SET || p->kind == OP_CREATE ? p->data : (struct bytes){ 0 };
+    record->czxid = n->czxid;
+    record->ctime_ms = (uint64_t) n->ctime;
+    record->life = (uint8_t) n->life;
+    record->life_ms = n->life_ms;
+    record->version =
+        (uint32_t) (p->kind == OP_SET ? node_version_after(n->version) : n->version);
+}
+
+/* An administrator can create the node by hand, with any data. */
+static void add_erasure(struct recorder *r, const struct record *base, struct bytes request)
+{
+    struct record record = { .kind =
+                                 request.ptr[0] == 'r' ? RECORD_ERASED_TREE : RECORD_ERASED,
+                             .origin = base->origin,
+                             .zxid = base->zxid,
+                             .index = base->index,
+                             .time_ms = base->time_ms,
+                             .session = base->session,
+                             .user = base->user,
+                             .path = bytes_of(request.ptr + 1, request.len - 1) };
+
+    r->erased_zxid = record.zxid;
+    if (path_check_long(record.path) == 0) record_encode(&r->blocks, &record);
+}
+
+static void add_records(struct recorder *r, const struct txn *t, uint64_t zxid)
+{
+    const struct priors *priors = t->priors;
+    struct record record = { .origin = t->origin,
+                             .zxid = zxid,
+                             .time_ms = (uint64_t) priors->time_ms,
+                             .session = t->session,
+                             .user = user_name(r, priors->view, t->by) };
+    struct prior prior;
+
+    for (struct reader all = reader_of(buf_bytes(&priors->all));
+         priors_next(&all, &prior);) {
+        if (prior.kind == OP_TOUCH && prior.node.acl.len == 0) continue;
+        describe(&record, &prior);
+        record_encode(&r->blocks, &record);
+        record.index++;
+    }
+    if (priors->erasure.len > 0) add_erasure(r, &record, priors->erasure);
+    r->has_news = true;
+}
+
+bool recorder_add(struct recorder *r, const struct txn *t, uint64_t zxid)
+{
+    const struct priors *priors = t->priors;
+    const uint64_t time_ms = (uint64_t) priors->time_ms;
+    const bool has_records = priors->all.len > 0 || priors->erasure.len > 0;
+
+    if (priors->overflowed || r->blocks.len > RECORDER_BYTES_MAX) return false;
+    if (zxid != r->zxid + 1) resume(r, priors->view, zxid, time_ms);
+    if (!r->is_open) begin_block(r, zxid, time_ms);
+    r->zxid = r->block.covers.through = zxid;
+    r->block.covers.through_ms = time_ms;
+    if (has_records) add_records(r, t, zxid);
+    return has_records;
+}
+
+void recorder_take(struct recorder *r, struct buf *out)
+{
+    end_block(r);
+    r->has_news = false;
+    if (out->len == 0) {
+        const struct buf empty = *out;
+
+        *out = r->blocks;
+        r->blocks = empty;
+    } else {
+        buf_put_bytes_raw(out, buf_bytes(&r->blocks));
+        buf_clear(&r->blocks);
+    }
+}

@@ -1,0 +1,251 @@
+#include "core/history/search.h"
+
+#include <stdlib.h>
+
+#include "core/base/hash.h"
+#include "core/tree/path.h"
+
+static const struct bytes acl_of_nobody = BYTES_LIT("\0\0\0\0");
+
+struct part { /* a segment, or a recent block */
+    struct coverage covers;
+    const struct segment *segment;
+    struct bytes block;
+};
+
+struct scan {
+    const struct journal *journal;
+    const struct search *q;
+    struct part *parts;
+    size_t parts_count;
+    struct loaded loaded;
+    struct buf found;
+    uint32_t count;
+    uint64_t oldest; /* of the changes that were found */
+};
+
+static void list_parts(struct scan *s, struct bytes recent)
+{
+    const struct journal *j = s->journal;
+    struct reader all = reader_of(recent);
+    struct buf parts = { 0 };
+    struct block b;
+
+    for (size_t i = 0; i < j->count; i++) {
+        const struct part p = { .covers = j->segments[i].covers,
+                                .segment = &j->segments[i] };
+
+        buf_put(&parts, &p, sizeof p);
+    }
+    for (const uint8_t *at = all.at; block_next(&all, &b); at = all.at) {
+        const struct part p = { .covers = b.covers,
+                                .block = { at, (size_t) (all.at - at) } };
+
+        buf_put(&parts, &p, sizeof p);
+    }
+    s->parts = (void *) parts.ptr;
+    s->parts_count = parts.len / sizeof s->parts[0];
+}
+
+/* Loads no records if the index rules a match out. False: the part is lost. */
+static bool load(struct scan *s, const struct part *p)
+{
+    const struct segment *segment = p->segment;
+
+    loaded_list(&s->loaded, p->block);
+    if (segment == NULL) return true;
+    if (!segment->has_erasure &&
+        !path_filter_may_have(&segment->paths, s->q->path, s->q->recursive))
+        return true;
+    return journal_load(s->journal, (size_t) (segment - s->journal->segments), 1,
+                        &s->loaded);
+}
+
+static bool is_within_search(const struct search *q, struct bytes path)
+{
+    return q->recursive ? path_is_within(path, q->path) : bytes_equal(path, q->path);
+}
+
+static bool matches(const struct search *q, const struct record *r)
+{
+    if (r->kind == RECORD_ERASED_TREE && path_is_within(q->path, r->path)) return true;
+    return r->kind != RECORD_ACL && is_within_search(q, r->path);
+}
+
+static bool is_full(const struct scan *s)
+{
+    return s->count >= (s->q->kind == SEARCH_PAGE ? s->q->limit : 1) ||
+           s->found.len >= SEARCH_BYTES_AIM;
+}
+
+static bool is_wanted(const struct search *q, uint64_t zxid, uint32_t index,
+                      uint64_t time_ms)
+{
+    if (q->kind == SEARCH_PAGE)
+        return zxid < q->before || (zxid == q->before && index < q->before_index);
+    return (q->kind == SEARCH_AFTER_ZXID ? zxid : time_ms) > q->after;
+}
+
+static void add_gap(struct scan *s, struct coverage gap)
+{
+    if (gap.from > gap.through || gap.through <= s->q->first_zxid || is_full(s)) return;
+    if (!is_wanted(s->q, gap.through, 0, gap.through_ms)) return;
+    record_encode(&s->found, &(struct record){ .kind = RECORD_GAP,
+                                               .path = s->q->path,
+                                               .czxid = gap.from,
+                                               .ctime_ms = gap.from_ms,
+                                               .zxid = gap.through,
+                                               .time_ms = gap.through_ms });
+    s->count++;
+}
+
+/* The transactions before the part `index`, which may be one past the last. */
+static struct coverage gap_before(const struct scan *s, size_t index)
+{
+    struct coverage gap = { 1, s->q->zxid, 0, s->q->time_ms };
+
+    if (index > 0) {
+        gap.from = s->parts[index - 1].covers.through + 1;
+        gap.from_ms = s->parts[index - 1].covers.through_ms;
+    }
+    if (index < s->parts_count) {
+        gap.through = s->parts[index].covers.from - 1;
+        gap.through_ms = s->parts[index].covers.from_ms;
+    }
+    return gap;
+}
+
+static void add_records(struct scan *s, const struct part *p)
+{
+    const struct search *q = s->q;
+    const bool backward = q->kind == SEARCH_PAGE;
+    struct record r;
+
+    if (is_full(s) || !is_wanted(q, backward ? p->covers.from : p->covers.through, 0,
+                                 p->covers.through_ms))
+        return;
+    if (!load(s, p)) {
+        add_gap(s, p->covers);
+        return;
+    }
+    for (size_t i = 0, count = loaded_count(&s->loaded); i < count && !is_full(s); i++) {
+        loaded_peek(&s->loaded, backward ? count - 1 - i : i, &r);
+        if (!matches(q, &r) || !is_wanted(q, r.zxid, r.index, r.time_ms)) continue;
+        buf_put_bytes_raw(&s->found, r.raw);
+        s->count++;
+        if (r.zxid < s->oldest) s->oldest = r.zxid;
+    }
+}
+
+static void find(struct scan *s)
+{
+    if (s->q->kind == SEARCH_PAGE) {
+        for (size_t i = s->parts_count; i > 0; i--) {
+            add_gap(s, gap_before(s, i));
+            add_records(s, &s->parts[i - 1]);
+        }
+        add_gap(s, gap_before(s, 0));
+        return;
+    }
+    for (size_t i = 0; i < s->parts_count; i++) {
+        add_gap(s, gap_before(s, i));
+        add_records(s, &s->parts[i]);
+    }
+    add_gap(s, gap_before(s, s->parts_count));
+}
+
+/* --- H5 --- */
+
+struct guard { /* the private ACLs of one path */
+    uint64_t hash;
+    uint64_t zxid; /* of the latest record that has one */
+    struct buf acl;
+};
+
+struct guards {
+    struct guard at[SEARCH_RECORDS_MAX];
+    size_t count;
+    uint64_t seed;
+    uint64_t lost_zxid; /* the ACLs up to this transaction cannot be read */
+};
+
+static struct guard *guard_of(struct guards *g, struct bytes path, bool adds)
+{
+    const uint64_t hash = hash_keyed(path, g->seed);
+
+    for (size_t i = 0; i < g->count; i++) {
+        if (g->at[i].hash == hash) return &g->at[i];
+    }
+    if (!adds) return NULL;
+    g->at[g->count].hash = hash;
+    return &g->at[g->count++];
+}
+
+static void note_acl(struct guard *guard, const struct record *r)
+{
+    guard->zxid = r->zxid;
+    if (bytes_equal(buf_bytes(&guard->acl), r->acl)) return;
+    const struct bytes acl = guard->acl.len == 0 ? r->acl : acl_of_nobody;
+
+    buf_clear(&guard->acl);
+    buf_put_bytes_raw(&guard->acl, acl);
+}
+
+static void collect_acls(struct scan *s, const struct part *p, struct guards *g)
+{
+    struct record r;
+
+    if (p->covers.through < s->oldest || (p->segment != NULL && !p->segment->has_private))
+        return;
+    if (!load(s, p)) {
+        g->lost_zxid = p->covers.through;
+        return;
+    }
+    for (size_t i = 0; i < loaded_count(&s->loaded); i++) {
+        loaded_peek(&s->loaded, i, &r);
+        if (r.acl.len == 0 || r.zxid < s->oldest || !is_within_search(s->q, r.path))
+            continue;
+        struct guard *guard = guard_of(g, r.path, false);
+
+        if (guard != NULL) note_acl(guard, &r);
+    }
+}
+
+static void protect(struct scan *s, struct buf *out)
+{
+    struct guards *g = mem_zalloc(sizeof *g);
+    struct record r;
+
+    g->seed = s->journal->seed;
+    for (struct reader all = reader_of(buf_bytes(&s->found)); record_peek(&all, &r);)
+        (void) guard_of(g, r.path, true);
+    for (size_t i = 0; i < s->parts_count; i++) collect_acls(s, &s->parts[i], g);
+    for (struct reader all = reader_of(buf_bytes(&s->found)); record_peek(&all, &r);) {
+        const struct guard *guard = guard_of(g, r.path, false);
+
+        if (!record_decode_rest(&r)) continue;
+        if (r.zxid <= guard->zxid) r.acl = buf_bytes(&guard->acl);
+        if (r.zxid <= g->lost_zxid) r.acl = acl_of_nobody;
+        record_encode(out, &r);
+    }
+    for (size_t i = 0; i < g->count; i++) buf_fini(&g->at[i].acl);
+    free(g);
+}
+
+bool journal_search(const struct journal *j, struct bytes recent, const struct search *q,
+                    struct buf *found)
+{
+    struct scan s = { .journal = j, .q = q, .oldest = UINT64_MAX };
+
+    CHECK(q->limit <= SEARCH_RECORDS_MAX);
+    buf_clear(found);
+    list_parts(&s, recent);
+    find(&s);
+    protect(&s, found);
+    const bool more = is_full(&s);
+
+    free(s.parts);
+    loaded_fini(&s.loaded);
+    buf_fini(&s.found);
+    return more;
+}

@@ -1,0 +1,41 @@
+/* search.h -- finds the records of a node or a subtree in a journal.
+ *
+ * The results are encoded records, including gaps and markers. The caller checks permissions. Pure.
+ *
+ * Invariant H5: a result's `acl` also protects what a later ACL of the node hides, because the node
+ * may be gone. If the node had several private ACLs, it is one that only administrators pass. */
+#ifndef CORE_HISTORY_SEARCH_H
+#define CORE_HISTORY_SEARCH_H
+
+#include "core/history/journal.h"
+
+enum {
+    SEARCH_RECORDS_MAX = 256,
+    SEARCH_BYTES_AIM = 512 << 10, /* a page ends once it has reached this size */
+};
+
+struct search {
+    struct bytes path;
+    uint64_t zxid, time_ms; /* of the server's state */
+    uint64_t first_zxid;    /* the cluster had no transaction up to this one */
+    enum {
+        /* The records before (`before`, `before_index`), the newest first. */
+        SEARCH_PAGE,
+        /* The first record after the transaction or the time `after`. Its old value is the node's
+         * value at that moment, unless it is a gap or a marker. */
+        SEARCH_AFTER_ZXID,
+        SEARCH_AFTER_TIME,
+    } kind;
+    uint64_t after;
+    uint64_t before;
+    uint32_t before_index;
+    uint32_t limit; /* 1 to SEARCH_RECORDS_MAX */
+    bool recursive; /* only for a page */
+};
+
+/* `recent` are the blocks that follow the journal, and must have no erasure. Replaces the content of
+ * `found`. Returns true if the page is full, so that there may be more. */
+bool journal_search(const struct journal *j, struct bytes recent, const struct search *q,
+                    struct buf *found);
+
+#endif

@@ -1,0 +1,75 @@
+#include "core/tree/priors.h"
+
+#include "core/base/cursor.h"
+#include "core/tree/acl_access.h"
+#include "core/tree/path.h"
+
+enum { KEPT_BYTES = 64 << 10 };
+
+void priors_fini(struct priors *p)
+{
+    buf_fini(&p->all);
+}
+
+void priors_clear(struct priors *p)
+{
+    if (p->all.cap > KEPT_BYTES) buf_fini(&p->all);
+    buf_clear(&p->all);
+    p->overflowed = false;
+    p->erasure = (struct bytes){ 0 };
+}
+
+/* A name may end in digits by chance, but then its number is rarely one that the parent has issued. */
+static bool is_sequential(struct kv_view *view, struct bytes path)
+{
+    uint64_t number;
+    struct node parent;
+
+    return path.len > 10 && path.ptr[path.len - 10] <= '9' &&
+           path_sequence_number(path, &number) &&
+           node_find(view, path_parent(path), &parent) && number < parent.created;
+}
+
+bool node_has_history(struct kv_view *view, struct bytes path, const struct node *n)
+{
+    if (n->owner != 0 || n->life == NODE_TRANSIENT || n->life == NODE_ATTACHED)
+        return false;
+    return !path_is_reserved(path) && !path_is_within(path, BYTES_LIT("/zookeeper")) &&
+           !is_sequential(view, path);
+}
+
+static void append(struct priors *p, const struct op *op, const struct node *n)
+{
+    const bool replaces = op->kind == OP_SET || op->kind == OP_DELETE;
+    struct prior prior = { op->kind, op->path, op->data, *n };
+
+    if (!replaces) prior.node.data = (struct bytes){ 0 };
+    if (n->acl.len > 0 && !acl_is_private(n->acl)) prior.node.acl.len = 0;
+    uint8_t *at = cursor_begin(&p->all, 0, sizeof prior + node_bytes(&prior.node));
+
+    at = cursor_raw(at, bytes_of(&prior, sizeof prior));
+    cursor_end(&p->all, cursor_raw(cursor_raw(at, prior.node.acl), prior.node.data));
+}
+
+void priors_add(struct priors *p, const struct op *op, const struct node *n)
+{
+    if (!node_has_history(p->view, op->path, n)) {
+        if (op->kind == OP_CREATE && bytes_equal(op->path, BYTES_LIT(ERASURE_PATH)))
+            p->erasure = op->data;
+    } else if (p->all.len > PRIORS_BYTES_MAX) {
+        p->overflowed = true;
+    } else {
+        append(p, op, n);
+    }
+}
+
+bool priors_next(struct reader *r, struct prior *prior)
+{
+    if (r->at == r->end) return false;
+    memcpy(prior, r->at, sizeof *prior);
+    prior->node.acl.ptr = r->at + sizeof *prior;
+    r->at = prior->node.acl.ptr + prior->node.acl.len;
+    if (prior->node.data.ptr != NULL) prior->node.data.ptr = r->at;
+    r->at += prior->node.data.len;
+    return true;
+}

@@ -1,0 +1,42 @@
+/* priors.h -- the nodes that one transaction replaced, kept for node history (core/history).
+ *
+ * History omits what coordination creates and deletes all the time: ephemeral and sequential nodes,
+ * and the transient nodes of recipes. It also omits the server's own subtrees, which hold keys. Pure. */
+#ifndef CORE_TREE_PRIORS_H
+#define CORE_TREE_PRIORS_H
+
+#include "core/tree/op.h"
+
+/* A node of this path is created and deleted to erase history. Its data is the request. */
+#define ERASURES_PATH "/tidelock/history"
+#define ERASURE_PATH  ERASURES_PATH "/erase"
+
+enum { PRIORS_BYTES_MAX = 32 << 20 };
+
+struct prior {
+    enum op_kind kind;       /* CREATE, SET or DELETE; TOUCH if it set an ACL */
+    struct bytes path, data; /* of the op */
+    /* Before the op; after it for CREATE and TOUCH. Its `acl` is empty unless it is private. */
+    struct node node;
+};
+
+/* All zero is empty. */
+struct priors {
+    struct buf all;
+    bool overflowed;      /* some are missing, because they exceed PRIORS_BYTES_MAX */
+    struct bytes erasure; /* the data of ERASURE_PATH, if the transaction created it */
+    struct kv_view *view; /* the state */
+    int64_t time_ms;
+};
+
+void priors_fini(struct priors *p);
+void priors_clear(struct priors *p);
+
+/* The parent of the node must exist in `view`. */
+bool node_has_history(struct kv_view *view, struct bytes path, const struct node *n);
+/* Copies the node's data, and borrows from `op`. Ignores a node without history. */
+void priors_add(struct priors *p, const struct op *op, const struct node *n);
+/* `r` reads `all`. Returns false at the end. */
+bool priors_next(struct reader *r, struct prior *prior);
+
+#endif

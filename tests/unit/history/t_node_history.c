@@ -1,0 +1,258 @@
+/* t_node_history.c -- the limits, gaps, erasures and parsers of core/history.
+ *
+ * Method: operations are applied to a tree in memory, and recorded in a history in memory. */
+#include <stdlib.h>
+
+#include "core/base/rng.h"
+#include "core/tree/tree.h"
+#include "tests/lib/storage/memory_history.h"
+#include "tests/lib/tap.h"
+
+enum { LIMIT_BYTES = 256 << 10, AGE_MS = 1000000 };
+
+static struct kv_overlay state;
+static struct memory_history history;
+static struct priors priors;
+static uint64_t zxid; /* also the time */
+static bool is_recording;
+
+static void begin(void)
+{
+    kv_overlay_init(&state, NULL, 1);
+    tree_found(&state);
+    memory_history_init(&history, (struct history_limits){ LIMIT_BYTES, AGE_MS });
+    zxid = 0;
+    is_recording = true;
+}
+
+static void end(void)
+{
+    memory_history_fini(&history);
+    priors_fini(&priors);
+    kv_overlay_fini(&state);
+}
+
+static void apply(const struct op *ops, size_t count)
+{
+    zxid++;
+    const struct tree_context c = { .zxid = zxid,
+                                    .time_ms = (int64_t) zxid,
+                                    .priors = &priors };
+
+    priors_clear(&priors);
+    priors.view = &state.view;
+    priors.time_ms = c.time_ms;
+    for (size_t i = 0; i < count; i++) tree_apply(&state, &c, &ops[i]);
+    if (is_recording)
+        (void) recorder_add(&history.recorder,
+                            &(struct txn){ .origin = 1, .priors = &priors }, zxid);
+}
+
+static void change(enum op_kind kind, const char *path, const char *data)
+{
+    apply(&(struct op){ .kind = kind, .path = bytes_str(path), .data = bytes_str(data) },
+          1);
+}
+
+static void erase(const char *request)
+{
+    const struct op ops[] = {
+        { .kind = OP_CREATE, .path = BYTES_LIT(ERASURE_PATH), .data = bytes_str(request) },
+        { .kind = OP_DELETE, .path = BYTES_LIT(ERASURE_PATH) },
+    };
+    struct node n;
+
+    if (!node_find(&state.view, BYTES_LIT(ERASURES_PATH), &n)) {
+        change(OP_CREATE, "/tidelock", "");
+        change(OP_CREATE, ERASURES_PATH, "");
+    }
+    apply(ops, 2);
+}
+
+static void settle(uint64_t now_ms)
+{
+    memory_history_store(&history, true);
+    while (memory_history_maintain(&history, now_ms)) continue;
+}
+
+/* One letter for each entry of the whole history, the newest first. A capital one has an ACL. */
+static const char *kinds(const char *path, bool recursive)
+{
+    static char letters[4096];
+    struct search q = { .path = bytes_str(path),
+                        .zxid = zxid,
+                        .before = UINT64_MAX,
+                        .limit = 7,
+                        .recursive = recursive };
+    struct buf found = { 0 };
+    struct record r;
+    size_t count = 0;
+
+    recorder_reach(&history.recorder, &state.view, zxid, zxid);
+    for (bool more = true; more && count < sizeof letters - 8;) {
+        more = memory_history_search(&history, &q, &found);
+        for (struct reader all = reader_of(buf_bytes(&found)); record_peek(&all, &r);) {
+            letters[count++] = (r.acl.len > 0 ? " CSDAFEEG" : " csdafeeg")[r.kind];
+            q.before = r.zxid;
+            q.before_index = r.index;
+        }
+    }
+    letters[count] = '\0';
+    buf_fini(&found);
+    return letters;
+}
+
+static void a_busy_node_does_not_push_out_a_quiet_one(void)
+{
+    begin();
+    change(OP_CREATE, "/quiet", "1");
+    change(OP_SET, "/quiet", "2");
+    change(OP_DELETE, "/quiet", "");
+    change(OP_CREATE, "/busy", "");
+    for (unsigned i = 0; i < 30000; i++) {
+        change(OP_SET, "/busy", "a value");
+        if (i % 50 == 0) settle(0);
+        if (i % 5000 == 0) memory_history_restart(&history);
+        if (history.journal.bytes > LIMIT_BYTES) break;
+    }
+    OK(history.journal.bytes <= LIMIT_BYTES);
+    OK(history.journal.count < 64);
+    STR(kinds("/quiet", false), "dsc");
+    const char *busy = kinds("/busy", false);
+
+    OK(strlen(busy) > 1000);
+    STR(busy + strspn(busy, "s"), "f");
+    end();
+}
+
+static void what_a_limit_removes_is_reported_as_a_gap(void)
+{
+    char path[32];
+
+    begin();
+    change(OP_CREATE, "/first", "");
+    for (unsigned i = 0; i < 5000; i++) {
+        snprintf(path, sizeof path, "/n%u", i);
+        change(OP_CREATE, path, "");
+        if (i % 50 == 49) settle(0);
+    }
+    OK(history.journal.bytes <= LIMIT_BYTES);
+    STR(kinds("/first", false), "g");
+    STR(kinds(path, false), "cg");
+    settle(zxid + AGE_MS + 1);
+    IS(history.journal.bytes, 0);
+    STR(kinds(path, false), "g");
+    end();
+}
+
+static void missed_transactions_and_failed_writes_leave_gaps(void)
+{
+    begin();
+    change(OP_CREATE, "/a", "");
+    is_recording = false;
+    change(OP_SET, "/a", "");
+    STR(kinds("/a", false), "gc");
+    is_recording = true;
+    change(OP_SET, "/a", "");
+    settle(0);
+    memory_history_restart(&history);
+    history.is_full = true;
+    change(OP_SET, "/a", "");
+    settle(0);
+    history.is_full = false;
+    change(OP_DELETE, "/a", "");
+    STR(kinds("/a", false), "dgsgc");
+    end();
+}
+
+static void an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all(void)
+{
+    begin();
+    change(OP_CREATE, "/a", "");
+    change(OP_CREATE, "/a/b", "");
+    change(OP_CREATE, "/ab", "");
+    erase("n/a");
+    STR(kinds("/a", true), "ec");
+    erase("r/a");
+    STR(kinds("/a/b", false), "e");
+    STR(kinds("/ab", false), "c");
+    is_recording = false;
+    erase("n/ab");
+    STR(kinds("/ab", false), "g");
+    end();
+}
+
+static void a_later_acl_protects_earlier_values_after_the_deletion(void)
+{
+    const struct op protect = { .kind = OP_TOUCH,
+                                .path = BYTES_LIT("/a"),
+                                .sets_acl = true,
+                                .acl.list = BYTES_LIT("an ACL that admits nobody") };
+
+    begin();
+    change(OP_CREATE, "/a", "secret");
+    settle(0);
+    apply(&protect, 1);
+    change(OP_DELETE, "/a", "");
+    change(OP_CREATE, "/a", "public");
+    STR(kinds("/a", false), "cDC");
+    end();
+}
+
+static void only_a_number_that_the_parent_has_issued_makes_a_node_sequential(void)
+{
+    begin();
+    change(OP_CREATE, "/n0000000000", "");
+    change(OP_CREATE, "/n1700000000", "");
+    STR(kinds("/n0000000000", false), "");
+    STR(kinds("/n1700000000", false), "c");
+    end();
+}
+
+static void mutate(struct rng *rng, struct buf *bytes)
+{
+    if (bytes->len == 0) return;
+    if (rng_below(rng, 4) == 0) bytes->len = rng_below(rng, bytes->len);
+    else bytes->ptr[rng_below(rng, bytes->len)] ^= (uint8_t) (1 + rng_below(rng, 255));
+}
+
+/* Every second round has valid checksums, so that the damage reaches the parser of records. */
+static void damaged_files_and_notes_are_survived_and_reported(void)
+{
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(1));
+    for (unsigned round = 0; round < 2000; round++) {
+        struct buf note = { 0 };
+
+        begin();
+        (void) span_encode(&note, 1, BYTES_LIT("client"), BYTES_LIT("recipe"));
+        mutate(&rng, &note);
+        authors_add(&history.authors, 1, buf_bytes(&note));
+        change(OP_CREATE, "/a", "1");
+        memory_history_store(&history, true);
+        change(OP_SET, "/a", "2");
+        memory_history_store(&history, true);
+        mutate(&rng, &history.files[JOURNAL_FILE_FIRST]);
+        if (round % 2 == 0)
+            blocks_sign(&history.files[JOURNAL_FILE_FIRST], history.journal.seed);
+        if (rng_below(&rng, 2) == 0) memory_history_restart(&history);
+        const char *found = kinds("/a", true);
+
+        if (round % 2 == 1) OK(strcmp(found, "g") == 0 || strcmp(found, "gc") == 0);
+        buf_fini(&note);
+        end();
+    }
+}
+
+int main(void)
+{
+    TEST(a_busy_node_does_not_push_out_a_quiet_one);
+    TEST(what_a_limit_removes_is_reported_as_a_gap);
+    TEST(missed_transactions_and_failed_writes_leave_gaps);
+    TEST(an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all);
+    TEST(a_later_acl_protects_earlier_values_after_the_deletion);
+    TEST(only_a_number_that_the_parent_has_issued_makes_a_node_sequential);
+    TEST(damaged_files_and_notes_are_survived_and_reported);
+    return tap_done();
+}
