@@ -1,0 +1,58 @@
+"""history_gaps.py -- node history beside the previous release, and under a size limit."""
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from mixed import NEW, Mixed, released  # noqa: E402
+from tidelock import Connection, begin, refusal, rule, run, same, wait_for  # noqa: E402
+
+begin(900)  # the previous release may have to be built first
+OLD = released()
+cluster = Mixed([NEW, OLD, OLD])
+
+
+def kinds(path):
+    with Connection(cluster.nodes[1]) as c:
+        return [entry["kind"] for entry in c.call("history", path)["changes"]]
+
+
+@rule
+def the_time_in_which_the_previous_release_ran_is_a_gap():
+    with Connection(cluster.nodes[1]) as c:
+        zxid = c.call("create", "/a", b"1")["zxid"]
+    cluster.roll(1, OLD)
+    with Connection(cluster.nodes[1]) as c:
+        c.call("set", "/a", b"2")
+    cluster.roll(1, NEW)
+    with Connection(cluster.nodes[1]) as c:
+        c.call("set", "/a", b"3")
+        same(refusal(c, "history.get", "/a", zxid=zxid), "lagged")
+    same(kinds("/a")[:3], ["set", "gap", "create"])
+    cluster.succeed(NEW, "--servers", cluster.nodes[1], "forget", "/a")
+    same(kinds("/a")[0], "erased")
+
+
+def is_thinned(c):
+    created = c.call("set", "/busy", b"x" * 50000)["stat"]["czxid"]
+    oldest = c.call("history", "/busy", before=created + 1)["changes"]
+    return all(entry["kind"] != "create" for entry in oldest)
+
+
+@rule
+def a_busy_node_is_thinned_and_a_kill_leaves_no_gap():
+    cluster.flags += ["--history-bytes-max", str(8 << 20)]
+    cluster.roll(1, NEW)
+    with Connection(cluster.nodes[1]) as c:
+        for path in ("/quiet", "/busy"):
+            c.call("create", path, b"")
+        for _ in range(50):
+            c.call("set", "/busy", b"x" * 50000)
+        wait_for(lambda: is_thinned(c), "the busy node is thinned")
+        c.call("delete", "/quiet")
+    cluster.restart(1, NEW, signal.SIGKILL)
+    cluster.wait_equal()
+    same(kinds("/quiet")[:2], ["delete", "create"])
+
+
+run(cluster.log_tails)
