@@ -38,7 +38,7 @@ static const struct command commands[] = {
     { TOPIC_NODES, "set", "PATH DATA|-", "replace a node's data", DATA_HELP WRITE_HELP,
       FLAG_BIT(VERSION) | FLAG_BIT(GUARD) | FLAG_BIT(FILE), 1, 2, false, command_set },
     { TOPIC_NODES, "delete", "PATH", "delete a node or a subtree", DELETE_HELP,
-      FLAG_BIT(VERSION) | FLAG_BIT(GUARD) | FLAG_BIT(SUBTREE),
+      FLAG_BIT(VERSION) | FLAG_BIT(GUARD) | FLAG_BIT(RECURSIVE),
       1, 1, false, command_delete },
     { TOPIC_NODES, "touch", "PATH",
       "reset a node's time to live (TTL), so that the node expires later",

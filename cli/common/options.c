@@ -271,7 +271,7 @@ static const char *flag_translated(const struct parser *p, const char *word)
         { "--json", FLAG_OUTPUT, "output json" },  { "--endpoints", FLAG_SERVERS, "servers" },
         { "-s", FLAG_SERVERS, "servers" },         { "-t", FLAG_TIMEOUT, "timeout" },
         { "-p", FLAG_PARENTS, "parents" },         { "-r", FLAG_RECURSIVE, "recursive" },
-        { "-r", FLAG_SUBTREE, "recursive" },       { "-q", FLAG_QUIET, "quiet" },
+        { "-r", FLAG_RECURSIVE, "recursive" },       { "-q", FLAG_QUIET, "quiet" },
         { "-f", FLAG_FILE, "file" },
     };
     const flag_bits allowed = GLOBAL_FLAGS | (p->command == NULL ? 0 : p->command->flags);

@@ -174,7 +174,6 @@
       "delete the node when its last child is deleted")                                     \
     X(TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX,                                              \
       "delete the node after this long without an update or `tidelock touch`")              \
-    X(SUBTREE, "recursive", NULL, SWITCH, 0, 0, "also delete all descendants")              \
     X(MIRROR_LEASE, "lease", "MS", NUMBER, 100, 10000,                                      \
       "maximum time that an unresponsive mirror client can delay a write (default 1000)")   \
     X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \

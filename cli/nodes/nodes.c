@@ -152,7 +152,7 @@ int command_delete(const struct options *o)
 {
     struct ask a;
 
-    if (options_given(o, FLAG_SUBTREE)) return subtree_delete(o);
+    if (options_given(o, FLAG_RECURSIVE)) return subtree_delete(o);
     ask_begin(&a, o, METHOD_DELETE, true);
     ask_number(&a, FLAG_VERSION, "version");
     return ask_finish(&a, print_write);

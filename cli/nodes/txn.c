@@ -96,7 +96,7 @@ static int pack_op(struct txn_ops *t, const char *name, const struct options *o)
 {
     const bool create = strcmp(name, "create") == 0, set = strcmp(name, "set") == 0;
     const bool versioned = set || strcmp(name, "delete") == 0 || strcmp(name, "check") == 0;
-    const bool subtree = options_given(o, FLAG_SUBTREE);
+    const bool subtree = options_given(o, FLAG_RECURSIVE);
     int status = 0;
 
     if (subtree && options_given(o, FLAG_VERSION)) {
