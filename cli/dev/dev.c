@@ -72,6 +72,15 @@ static int load(const struct options *o)
 
 /* --- status --- */
 
+/* Appends the address of the server's admin page. */
+static void put_page(struct buf *text, const struct dev_node *n, bool json)
+{
+    const unsigned port = dev_state_admin_port(&state, n);
+
+    if (port == 0) buf_put_text(text, json ? "null" : "-");
+    else buf_printf(text, json ? "\"http://127.0.0.1:%u/\"" : "http://127.0.0.1:%u/", port);
+}
+
 static void put_node_json(struct buf *text, const struct dev_node *n, bool alive,
                           const char *role)
 {
@@ -82,7 +91,9 @@ static void put_node_json(struct buf *text, const struct dev_node *n, bool alive
     } else {
         buf_put_bytes_raw(text, BYTES_LIT("\"pid\":null,"));
     }
-    buf_printf(text, "\"role\":\"%s\"}", role);
+    buf_printf(text, "\"role\":\"%s\",\"admin_page\":", role);
+    put_page(text, n, true);
+    buf_put_u8(text, '}');
 }
 
 static void put_node_plain(struct buf *text, const struct dev_node *n, bool alive,
@@ -91,8 +102,10 @@ static void put_node_plain(struct buf *text, const struct dev_node *n, bool aliv
     char pid[16] = "-";
 
     if (alive) snprintf(pid, sizeof pid, "%d", (int) n->pid);
-    buf_printf(text, "%-3u %-9s 127.0.0.1:%-6u 127.0.0.1:%-6u %s\n", n->id, role,
+    buf_printf(text, "%-3u %-9s 127.0.0.1:%-6u 127.0.0.1:%-6u %-8s ", n->id, role,
                n->client_port, n->peer_port, pid);
+    put_page(text, n, false);
+    buf_put_u8(text, '\n');
 }
 
 static void put_nodes(struct buf *text, bool json)
@@ -129,8 +142,8 @@ int command_dev_status(const struct options *o)
     if (o->json) {
         buf_put_bytes_raw(&text, BYTES_LIT("{\"nodes\":["));
     } else {
-        buf_printf(&text, "%-3s %-9s %-16s %-16s %s\n", "id", "role", "client", "peer",
-                   "pid");
+        buf_printf(&text, "%-3s %-9s %-16s %-16s %-8s %s\n", "id", "role", "client", "peer",
+                   "pid", "page");
     }
     put_nodes(&text, o->json);
     if (o->json) buf_put_bytes_raw(&text, BYTES_LIT("]}\n"));
@@ -244,18 +257,6 @@ static int take_flags(const struct options *o)
     return 0;
 }
 
-static bool has_flag(const char *name)
-{
-    const size_t len = strlen(name);
-
-    for (unsigned i = 0; i < state.flags_count; i++) {
-        const char end = state.flags[i][strnlen(state.flags[i], len)];
-
-        if (strncmp(state.flags[i], name, len) == 0 && (end == '=' || end == '\0')) return true;
-    }
-    return false;
-}
-
 enum { TLS_FLAG_BYTES = PATH_MAX + 32 };
 
 static void secure_tls_flag(char flag[TLS_FLAG_BYTES])
@@ -272,7 +273,7 @@ static int add_secure_flags(const struct options *o)
         return report_usage(
             o->command, "there are too many flags after --, or the --dir path is too long");
     }
-    if (!has_flag("--access")) strcpy(state.flags[state.flags_count++], "--access=closed");
+    if (!dev_state_has_flag(&state, "--access")) strcpy(state.flags[state.flags_count++], "--access=closed");
     strcpy(state.flags[state.flags_count++], flag);
     return 0;
 }
@@ -292,7 +293,7 @@ static int replace_flags(const struct options *o)
     char flag[TLS_FLAG_BYTES];
 
     secure_tls_flag(flag);
-    const bool was_secure = has_flag(flag);
+    const bool was_secure = dev_state_has_flag(&state, flag);
 
     if (options_given(o, FLAG_SECURE) && !was_secure) {
         return report_usage(o->command,
@@ -303,7 +304,7 @@ static int replace_flags(const struct options *o)
     state.flags_count = 0;
     const int status = take_flags(o);
 
-    return status == 0 && was_secure && !has_flag("--tls") ? add_secure_flags(o) : status;
+    return status == 0 && was_secure && !dev_state_has_flag(&state, "--tls") ? add_secure_flags(o) : status;
 }
 
 /* The user of a cluster that was started with --secure: by the way that root has. */
@@ -368,8 +369,23 @@ static int print_servers(const struct options *o)
     for (unsigned i = 0; i < state.nodes_count; i++) {
         buf_printf(&text, "%s127.0.0.1:%u", i == 0 ? "" : ",", state.nodes[i].client_port);
     }
-    buf_put_bytes_raw(&text, bytes_str(o->json ? "\"}\n" : "\n"));
+    if (o->json) {
+        buf_put_text(&text, "\",\"admin_page\":");
+        put_page(&text, &state.nodes[0], true);
+        buf_put_u8(&text, '}');
+    }
+    buf_put_u8(&text, '\n');
     return report_print(o->command, &text);
+}
+
+/* Standard output is the value of TIDELOCK_SERVERS, so this goes to standard error. */
+static int print_started(const struct options *o)
+{
+    const unsigned port = dev_state_admin_port(&state, &state.nodes[0]);
+
+    if (!o->json && port != 0)
+        report_note(o->command, "the admin page is at http://127.0.0.1:%u/", port);
+    return print_servers(o);
 }
 
 /* A cluster that was stopped is started as it was. */
@@ -380,7 +396,7 @@ static int revive_cluster(const struct options *o)
         report_note(o->command,
                     "the cluster in %s is already running; its server addresses follow",
                     dir_of(o));
-        return print_servers(o) == 0 ? CLI_CONFLICT : CLI_FAILED;
+        return print_started(o) == 0 ? CLI_CONFLICT : CLI_FAILED;
     }
     if (options_number(o, FLAG_NODES, state.nodes_count) != state.nodes_count) {
         return report_usage(
@@ -389,7 +405,7 @@ static int revive_cluster(const struct options *o)
             "another --dir",
             dir_of(o), state.nodes_count);
     }
-    return replace_flags(o);
+    return dev_state_pick_ports(&state) == 0 ? replace_flags(o) : fail(o, ERR_IO);
 }
 
 static int start_all(const struct options *o)
@@ -432,7 +448,7 @@ int command_dev_start(const struct options *o)
     status = wait_until_serving(o, NULL);
     if (status == 0) wait_for_followers();
     if (status == 0) status = let_in(o);
-    if (status == 0) return print_servers(o);
+    if (status == 0) return print_started(o);
     stop_all();
     state.flags_count = 0; /* they may be the reason: the next start brings its own */
     dev_state_save(&state);

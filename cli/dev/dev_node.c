@@ -139,9 +139,10 @@ static void find_server(char path[PATH_ROOM])
 
 /* The arguments of one server; the texts are kept here. */
 struct arguments {
-    const char *at[16 + DEV_FLAGS_MAX];
+    const char *at[18 + DEV_FLAGS_MAX];
     unsigned count;
-    char path[PATH_ROOM], data[PATH_ROOM], id[12], client[32], peer[32], servers[512];
+    char path[PATH_ROOM], data[PATH_ROOM], id[12], client[32], peer[32], admin[32];
+    char servers[512];
 };
 
 static void put(struct arguments *a, const char *flag, const char *value)
@@ -188,6 +189,8 @@ static void put_arguments(struct arguments *a, const struct dev_state *s,
     put(a, a->path, NULL);
     put(a, "--data", a->data);
     put(a, "--client", a->client);
+    snprintf(a->admin, sizeof a->admin, "127.0.0.1:%u", n->admin_port);
+    if (dev_state_admin_port(s, n) != 0) put(a, "--admin", a->admin);
     put_place(a, s, n);
     for (unsigned i = 0; i < s->flags_count; i++) put(a, s->flags[i], NULL);
 }

@@ -31,15 +31,17 @@ static void file_path(const struct dev_state *s, const char *name, char path[FIL
 static bool take_node(struct dev_state *s, const char *line)
 {
     struct dev_node *n = &s->nodes[s->nodes_count];
-    unsigned client, peer;
+    unsigned client, peer, admin = 0; /* the files of 0.4.0 have no admin port */
     int pid;
 
     if (s->nodes_count == DEV_NODES_MAX) return false;
-    if (sscanf(line, "node %u %u %u %d", &n->id, &client, &peer, &pid) != 4) return false;
-    if (n->id != s->nodes_count + 1 || client > 65535 || peer > 65535 || pid < 0)
+    if (sscanf(line, "node %u %u %u %d %u", &n->id, &client, &peer, &pid, &admin) < 4)
+        return false;
+    if (n->id != s->nodes_count + 1 || client > 65535 || peer > 65535 || admin > 65535 || pid < 0)
         return false;
     n->client_port = (uint16_t) client;
     n->peer_port = (uint16_t) peer;
+    n->admin_port = (uint16_t) admin;
     n->pid = pid;
     s->nodes_count++;
     return true;
@@ -111,8 +113,8 @@ int dev_state_save(const struct dev_state *s)
     fprintf(file, "tidelock-dev 2\nfounders %u\n", s->founders);
     for (unsigned i = 0; i < s->nodes_count; i++) {
         const struct dev_node *n = &s->nodes[i];
-        fprintf(file, "node %u %u %u %d\n", n->id, n->client_port, n->peer_port,
-                (int) n->pid);
+        fprintf(file, "node %u %u %u %d %u\n", n->id, n->client_port, n->peer_port,
+                (int) n->pid, n->admin_port);
         if (n->joined) fprintf(file, "joined %u\n", n->id);
     }
     for (unsigned i = 0; i < s->flags_count; i++) fprintf(file, "flag %s\n", s->flags[i]);
@@ -180,7 +182,9 @@ static bool claim_port(unsigned port)
 static bool is_taken(const struct dev_state *s, unsigned port)
 {
     for (unsigned i = 0; i < s->nodes_count; i++) {
-        if (s->nodes[i].client_port == port || s->nodes[i].peer_port == port) return true;
+        const struct dev_node *n = &s->nodes[i];
+
+        if (n->client_port == port || n->peer_port == port || n->admin_port == port) return true;
     }
     return false;
 }
@@ -191,13 +195,14 @@ static uint16_t *next_missing(struct dev_state *s)
     for (unsigned i = 0; i < s->nodes_count; i++) {
         if (s->nodes[i].client_port == 0) return &s->nodes[i].client_port;
         if (s->nodes[i].peer_port == 0) return &s->nodes[i].peer_port;
+        if (s->nodes[i].admin_port == 0) return &s->nodes[i].admin_port;
     }
     return NULL;
 }
 
 int dev_state_pick_ports(struct dev_state *s)
 {
-    int fds[2 * DEV_NODES_MAX];
+    int fds[3 * DEV_NODES_MAX];
     unsigned picked = 0, offset = 0;
     uint16_t *missing = next_missing(s);
 
@@ -230,6 +235,23 @@ void dev_state_servers(const struct dev_state *s, unsigned except, char *text, s
                                  len == 0 ? "" : ",", s->nodes[i].client_port);
         CHECK(len < size);
     }
+}
+
+bool dev_state_has_flag(const struct dev_state *s, const char *name)
+{
+    const size_t len = strlen(name);
+
+    for (unsigned i = 0; i < s->flags_count; i++) {
+        const char end = s->flags[i][strnlen(s->flags[i], len)];
+
+        if (strncmp(s->flags[i], name, len) == 0 && (end == '=' || end == '\0')) return true;
+    }
+    return false;
+}
+
+uint16_t dev_state_admin_port(const struct dev_state *s, const struct dev_node *n)
+{
+    return dev_state_has_flag(s, "--admin") ? 0 : n->admin_port;
 }
 
 /* --- turns --- */

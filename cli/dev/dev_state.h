@@ -3,7 +3,7 @@
  *
  *     tidelock-dev 2
  *     founders <count>                                servers 1 to that began the cluster
- *     node <id> <client port> <peer port> <pid>       pid 0: never started, or stopped
+ *     node <id> <client port> <peer port> <pid> <admin port>     pid 0: it is stopped
  *     joined <id>                                     it came later, with --join
  *     flag <a further argument of every tidelockd>
  *
@@ -23,7 +23,7 @@ enum { DEV_NODES_MAX = NODES_MAX, DEV_FLAGS_MAX = 32, DEV_FLAG_BYTES_MAX = 512 }
 
 struct dev_node {
     unsigned id;
-    uint16_t client_port, peer_port; /* on 127.0.0.1 */
+    uint16_t client_port, peer_port, admin_port; /* on 127.0.0.1; 0: not picked yet */
     pid_t pid;
     bool joined;  /* started with --join; else with the members of the first start */
     bool rejoins; /* and what its directory holds is set aside, this time */
@@ -53,6 +53,11 @@ int dev_state_pick_ports(struct dev_state *s);
 
 /* "127.0.0.1:20000,..." of the client ports of all but server `except`. */
 void dev_state_servers(const struct dev_state *s, unsigned except, char *text, size_t size);
+
+/* Whether the servers get this flag, such as "--tls". */
+bool dev_state_has_flag(const struct dev_state *s, const char *name);
+/* The port of the server's admin page, or 0 if the user's own --admin decides. */
+uint16_t dev_state_admin_port(const struct dev_state *s, const struct dev_node *n);
 
 /* Keeps other commands from changing the file until dev_state_unlock(). -1: errno. */
 int dev_state_lock(const char *dir);

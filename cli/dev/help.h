@@ -11,8 +11,8 @@
 
 #define DEV_START_HELP                                                                      \
     "Starts servers on free ports of 127.0.0.1, with their data and logs in --dir. Waits\n" \
-    "for a leader, then prints the server list for --servers or $TIDELOCK_SERVERS. Flags\n" \
-    "after -- are passed to every tidelockd.\n"                                             \
+    "for a leader, then prints the server list for --servers or $TIDELOCK_SERVERS, and\n"   \
+    "the admin page's address on standard error. Flags after -- go to every tidelockd.\n"   \
     "\n"                                                                                    \
     "If --dir already contains a cluster:\n"                                                \
     "  - a stopped cluster restarts with its existing data\n"                               \
