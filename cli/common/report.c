@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/json.h"
 #include "core/base/limits.h"
 #include "core/base/os_file.h"
 #include "core/base/escape.h"
@@ -180,4 +181,15 @@ int report_print(const char *command, struct buf *text)
 
     buf_fini(text);
     return status;
+}
+
+int report_write_text(const char *command, bool json, struct bytes text)
+{
+    struct buf object = { 0 };
+
+    if (!json) return report_write(command, text);
+    buf_put_text(&object, "{\"text\":");
+    json_put_string(&object, text);
+    buf_put_text(&object, "}\n");
+    return report_print(command, &object);
 }

@@ -58,5 +58,7 @@ int report_write(const char *command, struct bytes text);
 int report_print(const char *command, struct buf *text);
 /* Like report_write(), without escaping, for text with our own colours or cursor movements. */
 int report_write_raw(const char *command, struct bytes text);
+/* Writes a text that has no structure, such as a script. With `json`, it is {"text": TEXT}. */
+int report_write_text(const char *command, bool json, struct bytes text);
 
 #endif

@@ -56,6 +56,10 @@ int recipe_read_file(const struct options *o, const char *file, struct buf *sour
 int recipe_own_tests(const struct options *o, const char *file, struct bytes name,
                      struct bytes source);
 
+/* Prints the report of tests or explorations, and with -o json also their numbers. Returns the
+ * exit status. */
+int recipe_print_report(const struct options *o, unsigned run, unsigned failed, struct bytes text);
+
 /* The tests that failed, and before each why. */
 void recipe_tell_failures(const struct options *o, struct bytes text);
 

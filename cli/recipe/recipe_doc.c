@@ -103,7 +103,8 @@ static int print_text(const struct options *o, bool accepts_file, const char *to
         report_note(o->command, "%.*s", PRINTED(text));
         status = CLI_FAILED;
     }
-    if (status == 0) status = report_write(o->command, buf_bytes(&text));
+    if (status == 0)
+        status = report_write_text(o->command, o->json && tool != NULL, buf_bytes(&text));
     buf_fini(&about);
     buf_fini(&text);
     return status;

@@ -9,6 +9,7 @@
 #include "cli/common/input.h"
 #include "cli/common/report.h"
 #include "cli/recipe/bundle.h"
+#include "cli/recipe/recipe.h"
 #include "cli/recipe/requires.h"
 #include "lua/trial/explore.h"
 
@@ -81,11 +82,16 @@ static int explore_recipe(struct exploring *e, const char *file, struct trial_te
     what.tests = tests.len > 0 ? buf_bytes(&tests) : BYTES_LIT("");
     what.seed = options_number(e->o, FLAG_SEED, 1);
     if (only != NULL) what.only = bytes_str(only);
+    const unsigned run = e->report.run, failed = e->report.failed; /* of earlier recipes */
+
     buf_clear(&e->report.text);
     if (status == 0) explore_file(&what, &e->options, &e->report);
     if (e->has_progress_line) fputs("\r\033[K", stderr);
     e->has_progress_line = false;
-    if (status == 0) status = report_write(e->o->command, buf_bytes(&e->report.text));
+    if (status == 0) {
+        status = recipe_print_report(e->o, e->report.run - run, e->report.failed - failed,
+                                     buf_bytes(&e->report.text));
+    }
     if (status == 0 && e->report.error.len > 0) {
         report_note(e->o->command, "%.*s", PRINTED(e->report.error));
         status = CLI_USAGE;

@@ -13,6 +13,7 @@
 #include "cli/recipe/requires.h"
 #include "cli/recipe/recipe.h"
 #include "cli/common/report.h"
+#include "core/base/json.h"
 #include "lua/host/lint.h"
 
 /* --- new --- */
@@ -204,6 +205,20 @@ static int check_folder(const struct options *o, unsigned *count, struct buf *fi
     return status;
 }
 
+static int print_findings(const struct options *o, struct bytes lines)
+{
+    struct buf object = { 0 };
+
+    if (!o->json) return report_write(o->command, lines);
+    buf_put_text(&object, "{\"findings\":[");
+    while (lines.len > 0) {
+        json_put_string(&object, bytes_cut(&lines, '\n'));
+        if (lines.len > 0) buf_put_u8(&object, ',');
+    }
+    buf_put_text(&object, "]}\n");
+    return report_print(o->command, &object);
+}
+
 int command_recipe_check(const struct options *o)
 {
     const char *file = o->words[0];
@@ -219,7 +234,7 @@ int command_recipe_check(const struct options *o)
         status = input_read(o, file, &source);
         if (status == CLI_OK) count = check_one(file, name, buf_bytes(&source), &findings);
     }
-    if (status == CLI_OK) status = report_write(o->command, buf_bytes(&findings));
+    if (status == CLI_OK) status = print_findings(o, buf_bytes(&findings));
     if (status == CLI_OK && count > 0) status = CLI_FAILED;
     buf_fini(&source);
     buf_fini(&findings);

@@ -11,6 +11,7 @@
 #include "cli/recipe/requires.h"
 #include "cli/recipe/recipe.h"
 #include "cli/common/report.h"
+#include "core/base/json.h"
 #include "core/base/limits.h"
 #include "lua/trial/tests.h"
 
@@ -63,6 +64,17 @@ static int name_tests(const struct options *o, char *out, size_t size)
     return report_usage(o->command, "the file name is too long");
 }
 
+int recipe_print_report(const struct options *o, unsigned run, unsigned failed, struct bytes text)
+{
+    struct buf object = { 0 };
+
+    if (!o->json) return report_write(o->command, text);
+    buf_printf(&object, "{\"run\":%u,\"failed\":%u,\"text\":", run, failed);
+    json_put_string(&object, text);
+    buf_put_text(&object, "}\n");
+    return report_print(o->command, &object);
+}
+
 static int run(const struct options *o, struct bytes recipe, struct bytes tests_name,
                struct bytes tests)
 {
@@ -82,7 +94,7 @@ static int run(const struct options *o, struct bytes recipe, struct bytes tests_
 
     (void) trial_tests_run(&what, &report);
     libraries_fini(&libraries);
-    status = report_write(o->command, buf_bytes(&report.text));
+    status = recipe_print_report(o, report.run, report.failed, buf_bytes(&report.text));
     if (status == 0 && report.run == 0) {
         status = report_usage(o->command, "there is no test%s%s in %.*s",
                               only == NULL ? "" : " ", only == NULL ? "" : only,
@@ -147,7 +159,7 @@ static int test_folder(const struct options *o)
     int status = f == NULL ? CLI_FAILED : bundle_open(o, o->words[0], f);
 
     if (status == 0) status = bundle_test(f, &report);
-    if (status == 0) status = report_write(o->command, buf_bytes(&report.text));
+    if (status == 0) status = recipe_print_report(o, report.run, report.failed, buf_bytes(&report.text));
     if (status == 0 && report.run == 0) {
         status = report_usage(o->command, "there is no test in %s", o->words[0]);
     }

@@ -63,7 +63,7 @@ int command_completion(const struct options *o)
     for (const struct recipe_shipped *s = COMPLETION_SHIPPED; s->name != NULL; s++) {
         if (strcmp(s->name, o->words[0]) != 0) continue;
         if (*o->rest != NULL) return answer(o);
-        return report_write(o->command, bytes_of(s->source, s->len));
+        return report_write_text(o->command, o->json, bytes_of(s->source, s->len));
     }
     return report_usage(o->command, "the shell must be bash, zsh or fish, not '%s'",
                         o->words[0]);

@@ -223,5 +223,8 @@ int command_man(const struct options *o)
         if (c == NULL) return CLI_USAGE;
         put_command(&page, c);
     }
-    return report_print(o->command, &page);
+    const int status = report_write_text(o->command, o->json, buf_bytes(&page));
+
+    buf_fini(&page);
+    return status;
 }

@@ -91,7 +91,7 @@ static int print_folder(const struct shell *s)
     char line[SHELL_PATH_MAX + 1];
 
     snprintf(line, sizeof line, "%s\n", s->folder);
-    return report_write("pwd", bytes_str(line));
+    return report_write_text("pwd", s->o->json, bytes_str(s->o->json ? s->folder : line));
 }
 
 static int leave_with(struct shell *s, char **words, size_t count)
