@@ -85,9 +85,8 @@ struct host_stats {
     uint64_t time_ns;
     uint64_t rests;         /* how often it had to rest */
     int64_t rests_until_ms; /* the newest rest's end, UTC; 0: never */
-    struct bytes last_error; /* of an event function, or why what it wrote was undone: at the
-                              * end of a session nobody else is told. Until another source did
-                              * well. Borrowed until its next run */
+    struct bytes last_error; /* or why its writes were undone. That of a trigger or timer is
+                              * kept until another source succeeds. Borrowed until its next run */
     const char *error_owner; /* who owned the recipe at the time of that error; may be "" */
 };
 
