@@ -163,13 +163,15 @@ tidelock_layer(health core/health tl_base)
 tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
 target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_archive tl_health tl_history)
 tidelock_layer(offline core/offline tl_server)
-add_custom_command(
-  OUTPUT ${CMAKE_BINARY_DIR}/admin_page.c
-  COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/admin_page.c
-          ADMIN_PAGE core/server/admin/page.html
-  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
-  DEPENDS core/server/admin/page.html recipes/embed.sh VERBATIM)
-target_sources(tl_server PRIVATE ${CMAKE_BINARY_DIR}/admin_page.c)
+foreach(kind html css js)
+  file(GLOB parts CONFIGURE_DEPENDS core/server/admin/page/*.${kind})
+  string(TOUPPER ADMIN_${kind} array)
+  add_custom_command(
+    OUTPUT ${CMAKE_BINARY_DIR}/admin_${kind}.c
+    COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/admin_${kind}.c ${array} ${parts}
+    DEPENDS ${parts} recipes/embed.sh VERBATIM)
+  target_sources(tl_server PRIVATE ${CMAKE_BINARY_DIR}/admin_${kind}.c)
+endforeach()
 
 # The shipped recipes are compiled in: one C array each.
 file(GLOB recipes CONFIGURE_DEPENDS recipes/*.lua)

@@ -632,3 +632,9 @@ struct bytes rules_why(const struct rules *r, uint64_t recipe, enum permission r
 
     return line.ptr == NULL && of_node.ptr != NULL ? rules_why_owned(r, of_node) : line;
 }
+
+bool rules_path_at(const struct rules *r, uint32_t index, struct bytes *path)
+{
+    if (index < r->lines_count) *path = r->lines[index].path;
+    return index < r->lines_count;
+}

@@ -79,6 +79,8 @@ struct rules *rules_new(struct bytes text, struct bytes user,
 /* Returns `r`, which may be NULL. Each owner calls rules_free(). */
 struct rules *rules_share(struct rules *r);
 void rules_free(struct rules *r);
+/* Gets the path of the rule at `index`, as in struct rule. Returns false after the last rule. */
+bool rules_path_at(const struct rules *r, uint32_t index, struct bytes *path);
 bool rules_are_empty(const struct rules *r); /* true if no rule allows anything */
 
 /* Returns the bit that represents a recipe in these rules, or 0 if no rule names it. */

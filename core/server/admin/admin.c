@@ -7,7 +7,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
-#include "core/server/admin/api.h"
+#include "core/server/admin/login.h"
 #include "core/server/admin/metrics.h"
 #include "core/server/admin/note_kinds.h"
 #include "core/server/admin/page.h"
@@ -22,6 +22,10 @@ enum {
     LOOK_MS = 20,
     /* The minimum time between the linearizable reads that health probes start. */
     ASK_MS = 100,
+    /* The maximum time to wait for the data that a response needs. Health probes time out after
+     * one second. A fetch can take two round trips to other servers. */
+    WAITS_MS = 700,
+    FETCH_WAITS_MS = 2000,
     SLICE_NS = ADMIN_SLICE_MS * 1000000,
     DEBT_NS_MAX = 20 * SLICE_NS,
 };
@@ -117,25 +121,16 @@ void admin_pay_slice(struct admin *a)
     a->spent_ns -= a->spent_ns < SLICE_NS ? a->spent_ns : SLICE_NS;
 }
 
-static void start_lookup(struct http_conn *v, const struct http_request *r)
+static bool has_fetched(struct http_conn *v, const struct http_request *r)
 {
-    struct admin *a = v->admin;
     const struct login login = login_check(v, r);
-    const struct api_request q = { a, r, &login, &v->lookup };
-    struct buf sessions = { 0 };
-    struct member_sets sets;
 
-    if (login.status == 200) api_sessions_listed(&q, &sessions);
-    cluster_health_members(&a->cluster, &sets);
-    session_lookup_start(&v->lookup, a->service, ++a->lookups, buf_bytes(&sessions),
-                         sets.responding);
-    buf_fini(&sessions);
+    return login.status != 200 || api_fetch_advance(&v->fetch, v->admin, r, &login);
 }
 
-static bool has_found_clients(struct http_conn *v, const struct http_request *r)
+uint64_t admin_waits_ms(const struct http_request *r)
 {
-    if (v->lookup.number == 0) start_lookup(v, r);
-    return v->lookup.pending == 0;
+    return is_api(r) && !is_path(r, "/api/cluster") ? FETCH_WAITS_MS : WAITS_MS;
 }
 
 bool admin_answers(struct http_conn *v, const struct http_request *r)
@@ -147,7 +142,7 @@ bool admin_answers(struct http_conn *v, const struct http_request *r)
     if (a->driver == NULL) return true;
     const bool read = (!cluster && !ready && !is_path(r, "/leader")) || has_read(a);
     const bool looked = (!cluster && !is_path(r, "/metrics")) || has_looked(a);
-    return read && looked && (!is_api(r) || has_found_clients(v, r));
+    return read && looked && (!is_api(r) || has_fetched(v, r));
 }
 
 /* Host names ignore case, and may end with the dot of the DNS root. */
@@ -234,10 +229,8 @@ static void answer_inside(struct http_conn *v, const struct http_request *r,
         page_answer(reply);
         reply->status = login.status;
     } else {
-        const struct api_request q = { v->admin, r, &login, &v->lookup };
-
         reply->type = "application/json";
-        reply->status = api_answer(&q, &reply->body);
+        reply->status = api_fetch_answer(&v->fetch, v->admin, r, &login, &reply->body);
         v->admin->looked = false;
     }
 }
@@ -281,7 +274,7 @@ static void on_tick(uv_timer_t *timer)
         http_conn_tick(CONTAINER_OF(at, struct http_conn, member), uv_now(a->loop));
     }
     if (list_empty(&a->http_conns)) {
-        uv_timer_stop(&a->timer);
+        if (a->spent_ns == 0) uv_timer_stop(&a->timer);
         return;
     }
     struct list *first = a->http_conns.next; /* connections take turns at the time budget */
@@ -297,6 +290,12 @@ static void on_timer(uv_timer_t *timer)
     on_tick(timer);
 }
 
+static void start_timer(struct admin *a)
+{
+    if (!uv_is_active((uv_handle_t *) &a->timer))
+        uv_timer_start(&a->timer, on_timer, LOOK_MS, LOOK_MS);
+}
+
 static void on_connection(uv_stream_t *listener, int status)
 {
     struct admin *a = listener->data;
@@ -305,8 +304,7 @@ static void on_connection(uv_stream_t *listener, int status)
 
     if (status != 0 || !accept_budget_take(accepts, listener)) return;
     http_conn_accept(a, listener);
-    if (!uv_is_active((uv_handle_t *) &a->timer))
-        uv_timer_start(&a->timer, on_timer, LOOK_MS, LOOK_MS);
+    start_timer(a);
 }
 
 static void on_sleeps(uv_prepare_t *prepare)
@@ -346,11 +344,17 @@ static void on_note(void *ctx, uint32_t from, struct bytes note)
     if (note.ptr[0] == NOTE_AUTHORS && a->service->history != NULL)
         history_add_authors(a->service->history, from, body);
     if (note.ptr[0] == NOTE_FIND_SESSIONS) session_lookup_respond(a->service, from, body);
-    if (note.ptr[0] != NOTE_FOUND_SESSIONS) return;
+    if (note.ptr[0] == NOTE_API_REQUEST) {
+        api_fetch_respond(a, from, body);
+        start_timer(a);
+    }
     LIST_EACH(at, &a->http_conns)
     {
-        session_lookup_receive(&CONTAINER_OF(at, struct http_conn, member)->lookup, from,
-                               body);
+        struct api_fetch *f = &CONTAINER_OF(at, struct http_conn, member)->fetch;
+
+        if (note.ptr[0] == NOTE_API_RESPONSE) api_fetch_receive(f, from, body);
+        if (note.ptr[0] == NOTE_FOUND_SESSIONS)
+            session_lookup_receive(&f->lookup, from, body);
     }
 }
 

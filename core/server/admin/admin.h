@@ -32,7 +32,7 @@ struct admin {
     uv_pipe_t path_listener;
     uint64_t iteration;
     struct accept_budget accepts, path_accepts;
-    uv_timer_t timer;   /* runs while there are connections */
+    uv_timer_t timer;   /* runs while there are connections, or time to pay off */
     uv_timer_t reports; /* sends health reports to the other servers */
     uv_prepare_t sleeps;
     bool listening, path_listening, stopping;
@@ -44,7 +44,7 @@ struct admin {
     struct cluster_health cluster;
     /* When a failed login was last written to the audit log, or 0 if never. */
     uint64_t bad_key_ms;
-    uint64_t lookups; /* a counter that gives each session lookup its ID */
+    uint64_t lookups; /* a counter that gives each session lookup and each fetch its ID */
     uint8_t read_buffer[ADMIN_READ_BYTES];
 };
 
@@ -62,5 +62,9 @@ void admin_stop(struct admin *a);
 void admin_close(struct admin *a); /* the loop must then run to completion */
 
 struct health admin_health(const struct admin *a);
+
+/* The port's time budget, which also covers the requests that other servers forward. */
+bool admin_slice_is_spent(const struct admin *a);
+void admin_spend(struct admin *a, uint64_t ns);
 
 #endif

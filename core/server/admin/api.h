@@ -1,8 +1,7 @@
-/* api.h -- the read-only JSON routes /api/... of the admin port, which the admin page
- * uses.
+/* api.h -- the read-only JSON routes /api/... of the admin port, which the admin page uses.
  *
- * Lists are paginated, and a page takes about a millisecond of the event loop. Pass
- * `next` as ?after=... to get the following page. */
+ * A route builds its response from this server's data, in about a millisecond of the event loop.
+ * api_fetch.h decides which server runs it. Lists follow api_list.h. */
 #ifndef CORE_SERVER_ADMIN_API_H
 #define CORE_SERVER_ADMIN_API_H
 
@@ -10,16 +9,18 @@
 
 struct api_request {
     const struct admin *admin;
-    const struct http_request *http;
-    const struct login *login;
-    /* The result of looking up the sessions that api_sessions_listed() returned. */
-    const struct session_lookup *lookup;
+    const struct http_request *http; /* only its path and query are used */
+    const struct login *login;       /* its status is 200 */
+    /* The route appends the sessions that it names, as LEB128 numbers. */
+    struct buf *sessions;
 };
 
-/* Lists the sessions whose client details must be looked up for the response. Appends their IDs
- * as LEB128 numbers. The user must be authenticated. */
-void api_sessions_listed(const struct api_request *q, struct buf *sessions);
-/* Returns the HTTP status. Unless it is 200, the body is {"error": TEXT}. */
+/* True if only the leader has the data of this route, and the user may see it. */
+bool api_needs_leader(const struct api_request *q);
+/* Appends "{" and the fields of the response, and returns the HTTP status. Unless that is 200,
+ * the field "error" has the reason. */
 int api_answer(const struct api_request *q, struct buf *body);
+/* Appends the field "error", and returns `status`. */
+int api_fail(struct buf *out, int status, const char *error);
 
 #endif

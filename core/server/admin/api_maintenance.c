@@ -13,6 +13,7 @@
 
 static void put_leaders(struct buf *out, const struct leader_history *l)
 {
+    json_number(out, "leader_changes", (int64_t) l->count);
     json_key(out, "leaders");
     buf_put_u8(out, '[');
     for (uint64_t i = 0; i < LEADER_HISTORY_KEPT && i < l->count; i++) {
@@ -71,8 +72,8 @@ void api_maintenance(struct buf *out, const struct api_request *q)
     put_leaders(out, driver_leaders(a->driver));
     put_backup(out, a);
     put_configuration(out, a->config);
-    if (login_viewer(a, q->login).sees_all) log_recent_read(&lines);
-    else buf_put_text(&lines, "Only administrators see the log, because it names paths.");
+    if (!login_viewer(a, q->login).sees_all) return; /* the log names paths */
+    log_recent_read(&lines);
     json_text(out, "log", buf_bytes(&lines));
     buf_fini(&lines);
 }

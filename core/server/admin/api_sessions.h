@@ -1,16 +1,13 @@
-/* api_sessions.h -- the routes that name clients: /api/holds, /api/waiting and
- * /api/clients. */
+/* api_sessions.h -- the routes that name clients: /api/waiting and /api/clients. */
 #ifndef CORE_SERVER_ADMIN_API_SESSIONS_H
 #define CORE_SERVER_ADMIN_API_SESSIONS_H
 
 #include "core/server/admin/api.h"
 
-void api_holds(struct buf *out, const struct api_request *q);
-void api_waiting(struct buf *out, const struct api_request *q); /* on the leader */
-void api_clients(struct buf *out, const struct api_request *q);
+/* Appends the fields "session" and "user", and has the session's client looked up. */
+void api_put_session(struct buf *out, const struct api_request *q, uint64_t session);
 
-/* Append the sessions that the response will list, as LEB128 numbers. */
-void api_holds_sessions(struct buf *sessions, const struct api_request *q);
-void api_waiting_sessions(struct buf *sessions, const struct api_request *q);
+void api_waiting(struct buf *out, const struct api_request *q);
+void api_clients(struct buf *out, const struct api_request *q);
 
 #endif

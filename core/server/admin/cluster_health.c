@@ -151,7 +151,7 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
     cluster_health_members(c, &sets);
     const bool ready = health_ready(own, HEALTH_STRONG, why) == 200;
 
-    if (tolerates < 0 && own->joined && !ready) {
+    if (tolerates < 0 && own->joined && (!ready || !own->leader_known)) {
         findings_add(
             f, FINDING_BAD, "quorum",
             "make sure that a majority of the voting servers are running and can reach "
@@ -165,7 +165,15 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
                      "if this persists, read the warnings on the Maintenance tab, and run "
                      "`tidelock doctor` to check the other servers",
                      "this server is not ready: %s", why);
-    } else if (own->leader_known) {
+    } else if (!own->leader_known) {
+        findings_add(
+            f, FINDING_BAD, "quorum", "wait a moment for the election to end",
+            "this server knows no leader, so its writes and linearizable reads wait");
+    } else if (tolerates < 0) {
+        findings_add(
+            f, FINDING_BAD, "quorum", "if this persists, run `tidelock doctor`",
+            "this server cannot confirm that a majority of the voting servers respond");
+    } else {
         check_fault_tolerance(f, __builtin_popcount(voters), tolerates);
     }
 }

@@ -8,9 +8,6 @@ enum {
     STEP_MS = 5000, /* the time limit for receiving a request, and for sending a response */
     /* The time limit between requests, which is longer than a scrape interval. */
     IDLE_MS = 90000,
-    /* The maximum time to wait for the data that a response needs. Health probes time out after
-     * one second. */
-    WAITS_MS = 700,
     BUSY_READ_BYTES = 512, /* once the time budget is spent; enough for a health probe */
 };
 
@@ -23,7 +20,7 @@ static void on_closed(uv_handle_t *handle)
     list_remove(&v->member);
     tls_accept_fini(&v->tls);
     out_fini(&v->out);
-    session_lookup_fini(&v->lookup);
+    api_fetch_fini(&v->fetch);
     /* The input may contain an access key. */
     if (v->in.cap > 0) explicit_bzero(v->in.ptr, v->in.cap);
     buf_fini(&v->in);
@@ -88,7 +85,7 @@ static void answer(struct http_conn *v, const struct http_request *r)
     struct http_reply reply = { .status = 200, .type = "text/plain; charset=utf-8" };
 
     admin_answer(v, r, &reply);
-    session_lookup_fini(&v->lookup);
+    api_fetch_fini(&v->fetch);
     if (r->options) {
         strcpy(reply.headers, HTTP_ALLOW);
         buf_clear(&reply.body);
@@ -110,7 +107,7 @@ static bool take_one(struct http_conn *v, uint64_t now_ms)
         v->last = true;
     } else if (status == 200) {
         if (admin_is_busy(v->admin, &r, v->served_ms == now_ms)) return false;
-        if (v->waits_ms == 0) v->waits_ms = now_ms + WAITS_MS;
+        if (v->waits_ms == 0) v->waits_ms = now_ms + admin_waits_ms(&r);
         if (!admin_answers(v, &r) && now_ms < v->waits_ms) return false;
         answer(v, &r);
         buf_drop(&v->in, len);

@@ -6,8 +6,8 @@
 #include <netinet/in.h>
 
 #include "core/server/admin/admin.h"
+#include "core/server/admin/api_fetch.h"
 #include "core/server/admin/http.h"
-#include "core/server/admin/session_lookup.h"
 
 struct http_conn {
     struct admin *admin;
@@ -19,8 +19,8 @@ struct http_conn {
     };
     struct out out;
     struct tls_accept tls;
-    struct buf in;                /* the decrypted input */
-    struct session_lookup lookup; /* the session lookup for the current request */
+    struct buf in;          /* the decrypted input */
+    struct api_fetch fetch; /* of the current request */
     /* Start time for timeouts. Reset when a request starts arriving or a response is queued. */
     uint64_t since_ms;
     uint64_t served_ms; /* the loop time of the latest response */
@@ -51,9 +51,9 @@ void http_conn_flush_all(struct admin *a);
  * budget. `was_served` says that the connection already got a response in this iteration.
  * Otherwise a health probe is always answered. */
 bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served);
-bool admin_slice_is_spent(const struct admin *a);
-void admin_spend(struct admin *a, uint64_t ns);
 void admin_pay_slice(struct admin *a);
+/* How long the request may wait for its data. */
+uint64_t admin_waits_ms(const struct http_request *r);
 /* True if the request can be answered now. Otherwise starts fetching the data that it
  * needs. */
 bool admin_answers(struct http_conn *v, const struct http_request *r);

@@ -57,6 +57,22 @@ struct login login_check_optional(const struct http_conn *v, const struct http_r
     return (struct login){ .status = 200, .who = { .key = PRINCIPAL_ANYBODY } };
 }
 
+/* If only one of the two servers were closed, the other would show its users everything. */
+struct login login_of_peer(const struct admin *a, uint64_t key)
+{
+    struct login l = { .status = 200,
+                       .who = { .key = PRINCIPAL_UNCHECKED, .admin = true } };
+
+    if ((a->config->access == ACCESS_CLOSED) == (key == PRINCIPAL_UNCHECKED)) {
+        return reject(503,
+                      "only the leader has this data, and its `access` setting differs "
+                      "from this server's");
+    }
+    if (key == PRINCIPAL_UNCHECKED || principal_find(driver_view(a->driver), key, &l.who))
+        return l;
+    return reject(401, "the access key is unknown, has expired or was deleted");
+}
+
 void login_audit(struct http_conn *v, const struct http_request *r, const struct login *l)
 {
     struct admin *a = v->admin;

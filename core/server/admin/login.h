@@ -22,6 +22,8 @@ struct login {
 struct login login_check(const struct http_conn *v, const struct http_request *r);
 /* For /metrics, which needs no credential: a client without a key is the user `anybody`. */
 struct login login_check_optional(const struct http_conn *v, const struct http_request *r);
+/* For a request that another server has authenticated as the principal `key`. */
+struct login login_of_peer(const struct admin *a, uint64_t key);
 /* Audits a user's first request on a connection, and at most one unknown key per second, so
  * that unauthenticated clients cannot flood the audit log. */
 void login_audit(struct http_conn *v, const struct http_request *r, const struct login *l);

@@ -9,6 +9,8 @@ enum note_kind {
     NOTE_HEALTH = 1,
     NOTE_FIND_SESSIONS = 2,  /* lookup number | session, repeated */
     NOTE_FOUND_SESSIONS = 3, /* lookup number | (session | name | address), repeated */
+    NOTE_API_REQUEST = 4,    /* fetch number | principal | path | query */
+    NOTE_API_RESPONSE = 5,   /* fetch number | HTTP status | sessions | body */
     NOTE_AUTHORS = 16,       /* spans: core/history/authors.h */
 };
 

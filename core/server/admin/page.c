@@ -6,24 +6,28 @@
 #include "core/base/check.h"
 #include "lua/host/shipped.h"
 
-extern const struct recipe_shipped ADMIN_PAGE[];
+extern const struct recipe_shipped ADMIN_HTML[], ADMIN_CSS[], ADMIN_JS[];
 
 enum { NONCE_BYTES = 16 };
 
-/* Appends the page, with `nonce` in place of @NONCE@. */
+static void put_parts(struct buf *out, const struct recipe_shipped *parts)
+{
+    for (; parts->name != NULL; parts++) buf_put(out, parts->source, parts->len);
+}
+
+/* Appends page/frame.html, with @NONCE@, @CSS@ and @JS@ replaced. It has no other @. */
 static void put_page(struct buf *out, const char *nonce)
 {
-    static const char mark[] = "@NONCE@";
-    struct bytes rest = bytes_of(ADMIN_PAGE[0].source, ADMIN_PAGE[0].len);
+    struct bytes rest = bytes_of(ADMIN_HTML[0].source, ADMIN_HTML[0].len);
 
-    for (const uint8_t *at;
-         (at = memmem(rest.ptr, rest.len, mark, sizeof mark - 1)) != NULL;) {
-        const size_t len = (size_t) (at - rest.ptr), used = len + sizeof mark - 1;
-        buf_put(out, rest.ptr, len);
-        buf_put_bytes_raw(out, bytes_str(nonce));
-        rest = bytes_of(rest.ptr + used, rest.len - used);
+    while (rest.len > 0) {
+        buf_put_bytes_raw(out, bytes_cut(&rest, '@'));
+        const struct bytes mark = bytes_cut(&rest, '@');
+
+        if (bytes_equal(mark, BYTES_LIT("NONCE"))) buf_put_text(out, nonce);
+        if (bytes_equal(mark, BYTES_LIT("CSS"))) put_parts(out, ADMIN_CSS);
+        if (bytes_equal(mark, BYTES_LIT("JS"))) put_parts(out, ADMIN_JS);
     }
-    buf_put_bytes_raw(out, rest);
 }
 
 void page_answer(struct http_reply *reply)

@@ -1,4 +1,4 @@
-/* page.h -- serves the admin page, which is compiled in from page.html. The page loads no
+/* page.h -- serves the admin page, which is compiled in from page/. The page loads no
  * external resources. It runs only its own script, so displayed names cannot inject code. */
 #ifndef CORE_SERVER_ADMIN_PAGE_H
 #define CORE_SERVER_ADMIN_PAGE_H

@@ -59,6 +59,7 @@ static bool on_frame(void *ctx, struct peer_id from, struct bytes frame)
 {
     struct driver *d = ctx;
 
+    d->heard_ms[from.node - 1] = uv_now(d->config.loop);
     driver_found_when_joined(d);
     return held_take(&d->held, from, frame) || give_frame(d, from, frame);
 }

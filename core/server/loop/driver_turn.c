@@ -83,12 +83,22 @@ static void limit_backlog(struct driver *d)
                                 replica_status(d->replica).role != PAXOS_LEADING);
 }
 
+/* A frozen server keeps its connections. It loses its followers after an election timeout, and
+ * a server that runs sends heartbeats far more often. */
+static bool is_sending(const struct driver *d, uint32_t id)
+{
+    const struct config *c = d->config.config;
+    const uint64_t silent_ms = uv_now(d->config.loop) - d->heard_ms[id - 1];
+
+    return id == c->id || (peers_stats(d->peers, id).from &&
+                           silent_ms < (c->heartbeat_ms + c->election_min_ms) / 2);
+}
+
 static void log_role(struct driver *d)
 {
     const struct replica_status s = replica_status(d->replica);
     const uint32_t before = leader_history_newest(&d->leaders);
-    const bool reached = before == d->config.config->id ||
-                         (before != 0 && peers_stats(d->peers, before).from);
+    const bool reached = before != 0 && is_sending(d, before);
 
     d->role_changed = false;
     leader_history_note(&d->leaders, s.leader, reached, (uint64_t) clock_ms(CLOCK_BOOTTIME),

@@ -12,8 +12,8 @@ struct leader_change {
     int64_t time_ms; /* the time of the change, in UTC */
     uint32_t leader;
     uint32_t before; /* the previous leader, or 0 if there was none */
-    /* True if the previous leader was still connected. In that case it did not crash: it
-     * transferred leadership or was too slow. */
+    /* True if the previous leader was still sending messages. In that case it neither
+     * crashed nor froze. */
     bool was_reached;
     uint64_t leaderless_ms; /* how long there was no leader */
 };
@@ -24,11 +24,11 @@ struct leader_history {
     uint64_t count;
     uint64_t leaderless_ms; /* the total length of all finished periods without a leader */
     uint64_t lost_ms;       /* when the leader was lost, or 0 while there is a leader */
-    bool was_reached;       /* the leader was still connected at lost_ms */
+    bool was_reached;       /* the leader was still sending at lost_ms */
 };
 
 /* Records the current leader, which is 0 if there is none. `reached` is true if the previous
- * leader is still connected. Returns true if a different server has become leader. */
+ * leader is still sending messages. Returns true if a different server has become leader. */
 bool leader_history_note(struct leader_history *l, uint32_t leader, bool reached,
                          uint64_t now_ms, int64_t utc_ms);
 /* Returns the most recent leader, or 0 if there was none. */

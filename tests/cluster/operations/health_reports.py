@@ -146,7 +146,7 @@ def the_locks_tab_names_holders_on_every_server() -> None:
         session = holder.call("session.open", timeout_ms=600000)["id"]
         holder.call("call", "lock.acquire", {"path": "/locks/%d" % server}, session=session,
                     seq=1, ack=0)
-        rows.append("/locks/%d lock ann billing@w%d:1 %s:%d, on server %d %d" % (
+        rows.append("/locks/%d lock holds holder ann billing@w%d:1 %s:%d, on server %d %d" % (
             server, server, *holder.socket.getsockname(), server + 1, session))
     page = "http://%s/#" % cluster.admin_ports[observer]
     browser.open(page + "locks")
@@ -159,6 +159,14 @@ def the_locks_tab_names_holders_on_every_server() -> None:
     browser.open(page + "cluster")
     for holder in holders:
         holder.close()
+
+
+@rule
+def the_tree_opens_at_the_subtree_that_the_user_may_read() -> None:
+    page = "http://%s/#" % cluster.admin_ports[observer]
+    browser.open(page + "tree")
+    browser.wait_for("/ locks", "3 children")
+    browser.open(page + "cluster")
 
 
 @rule

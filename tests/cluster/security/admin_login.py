@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from secured import Secured  # noqa: E402
 from tidelock import PATIENT, Server, begin, rule, run, same, wait_for  # noqa: E402
 
-MONITORED = ["holds", "waiting", "clients", "care", "busy", "recipes"]
+MONITORED = ["holds", "locks", "deadlocks", "waiting", "clients", "care", "busy", "recipes"]
 
 begin(120)
 cluster = Secured(3, "--admin-data", "yes", *PATIENT)
@@ -111,25 +111,32 @@ def the_lock_holders_hide_the_paths_that_the_user_may_not_read() -> None:
         session = holder.call("session.open", timeout_ms=60000)["id"]
         for seq, path in enumerate(["/apps/open/l", "/apps/secret/l"], 1):
             holder.call("call", "lock.acquire", {"path": path}, session=session, seq=seq, ack=0)
-        same(len(api("holds", "ann")["holds"]), 2)
-        same([(h["path"], h["user"]) for h in api("holds", "oncall")["holds"]],
-             [("/apps/open/l", "ann"), ("(hidden)", "ann")])
+        for server in (0, 2):  # at least one is a follower
+            for route in ("holds", "locks"):
+                same(len(api(route + "?filter=secret", "ann", server)[route]), 1)
+                same(api(route + "?filter=secret", "oncall", server)[route], [])
+            same(sorted((h["path"], h["user"]) for h in api("holds", "oncall", server)["holds"]),
+                 [("(hidden)", "ann"), ("/apps/open/l", "ann")])
 
 
 @rule
-def long_paths_and_records_do_not_make_large_pages() -> None:
-    holders = "/" + '"' * 1000 + "/holders/"
+def a_user_without_access_to_the_root_is_told_what_it_may_read() -> None:
+    same(json.loads(get("/api/tree", bearer("web"))[1])["readable"], [{"path": "/apps"}])
+
+
+@rule
+def the_history_of_a_node_needs_the_permission_to_read_it() -> None:
+    same(api("history?path=/apps/open", "web")["changes"][0]["new"]["data"], "value")
+    for path, user in (("/apps/secret", "web"), ("/missing", "web"), ("/apps/open", "oncall")):
+        same(get("/api/history?path=" + path, bearer(user))[0], 403, path)
+
+
+@rule
+def a_long_record_does_not_make_a_large_page() -> None:
     with cluster.root() as root:
         root.call("create", "/tidelock/backup/last", bytes(1000000), parents=True)
         assert "backup" not in api("care", "ann")
         root.call("delete", "/tidelock/backup/last")
-        session = root.call("session.open", timeout_ms=60000)["id"]
-        root.call("multi", [["create", holders + str(i), b"", {"ephemeral": True, "parents": True}]
-                            for i in range(900)], session=session, seq=1)
-        first = api("holds", "ann")
-        rest = api("holds?after=" + first["next"], "ann")
-        same(sum(h["kind"] == "semaphore" for h in first["holds"] + rest["holds"]), 900)
-        root.call("session.close", session)
 
 
 @rule
@@ -220,6 +227,13 @@ def one_open_server_is_reported_everywhere() -> None:
     status, text = cluster.cli("doctor", user="oncall")
     assert status == 2 and "bad   p" + warning in text, text
     same([cluster.metric("permissions_unenforced", i) for i in (0, 1, 2)], [0, 0, 1])
+
+
+@rule
+def an_open_and_a_closed_server_do_not_share_the_leaders_data() -> None:
+    follower = 0 if cluster.leader() == 2 else 2
+    wait_for(lambda: "`access` setting differs" in get("/api/holds", bearer("oncall"), follower)[1],
+             "the leader refuses")
 
 
 @rule

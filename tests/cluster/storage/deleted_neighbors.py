@@ -99,9 +99,10 @@ def the_admin_page_lists_all_children_or_says_that_it_does_not():
     def is_complete():
         with urllib.request.urlopen("http://%s/api/tree?path=/d" % admin, timeout=10) as response:
             page = json.load(response)
-        if not page.get("truncated"):
+        is_whole = "truncated" not in page and "next" not in page
+        if is_whole:
             same([child["name"] for child in page["list"]], NAMES)
-        return not page.get("truncated")
+        return is_whole
     restart()
     wait_for(is_complete, "the page is complete")
 
