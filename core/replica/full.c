@@ -3,8 +3,8 @@
  * SCARCE  what makes the tree larger is refused; deletes, sessions and catching up go on, in room
  *         that was kept for them (core/log, core/state/reserve.h).
  * FULL    that is used up, too. The server takes no new batches, so it lags behind and catches up
- *         later; but it takes what a new leader needs to open its reign. What it promises is small
- *         and has its room (core/log).
+ *         later; but it takes what a new leader needs to open its reign, and the slots that strong
+ *         reads already wait for. What it promises is small and has its room (core/log).
  *
  * Either tells the others "full" until it has room again, and they do not know which of the two
  * it is. So they refuse growth when the leader or so many are full that no majority is left; and
@@ -97,6 +97,13 @@ static bool is_for_a_reign(const struct paxos_message *m)
            blob_bytes(p->batch).len <= FULL_BATCH_MAX;
 }
 
+/* The leader announced its vote before it heard of the full disk, so every strong read waits for
+ * this slot (P13). Such slots take no more room than a new leader's, who would propose them again. */
+static bool is_announced(const struct replica *r, const struct paxos_message *m)
+{
+    return m->slot <= r->witnesses[m->from - 1].known.slot;
+}
+
 bool full_drops(const struct replica *r, const struct frame *f)
 {
     if (!r->full.self) return false;
@@ -104,7 +111,8 @@ bool full_drops(const struct replica *r, const struct frame *f)
     if (f->kind == FRAME_SNAPSHOT_OFFER || f->kind == FRAME_SNAPSHOT_CHUNK)
         return r->full.replacing_ms == 0;
     if (f->kind != FRAME_PAXOS) return false;
-    if (f->paxos.kind == PAXOS_ACCEPT) return !is_for_a_reign(&f->paxos);
+    if (f->paxos.kind == PAXOS_ACCEPT)
+        return !is_for_a_reign(&f->paxos) && !is_announced(r, &f->paxos);
     return f->paxos.kind == PAXOS_LEARN;
 }
 

@@ -9,7 +9,8 @@
  *     S7  an acknowledged write is in the history, under the zxid that was told
  *     S8  a request takes effect at most once
  *     S9  what a replica says at its start that a slot gave is what it gave
- *     S10 a server that knows its disk to be full takes no new batch from others
+ *     S10 a server that knows its disk to be full takes no new batch from others, unless the
+ *         leader has announced its vote for it
  *     S11 a strong read sees every slot that any server had applied when the read began */
 #include <stdlib.h>
 
@@ -79,6 +80,7 @@ struct checks {
     struct ack acks[ACKS_MAX]; /* not judged yet */
     uint32_t acks_count;
     struct ballot promised[SIM_NODES_MAX]; /* the highest each node ever told */
+    uint64_t announced[SIM_NODES_MAX]; /* the highest slot in a VOTED of each node */
     struct roster roster; /* behind the newest slot that was applied */
     uint64_t slot_applied, slot_applied_by_leader; /* the newest, by any server or leader */
     struct open_read reads[READS_MAX]; /* by key; a collision leaves one read unchecked */
@@ -475,6 +477,7 @@ void checks_takes(struct world *w, const struct server *n, const struct paxos_wr
     if (!n->told_full || write->kind != PAXOS_WRITE_VOTE || p->batch == NULL) return;
     if (ballot_cmp(p->reign, write->vote.ballot) != 0) return; /* found, not created */
     if (p->reign.node == n->id) return; /* it had it in memory */
+    if (write->vote.slot <= w->checks->announced[p->reign.node - 1]) return;
     if (blob_bytes(p->batch).len > EMPTY_BATCH_MAX) {
         broken(w, "node %u takes a batch of %zu bytes on its full disk", n->id,
                blob_bytes(p->batch).len);
@@ -557,6 +560,8 @@ void checks_leaves(struct world *w, struct server *from, struct bytes bytes)
         !has_durable_vote(w, from->id, m->slot, m->ballot)) {
         broken(w, "node %u tells a vote that is not on its disk", from->id);
     }
+    if (m->kind == PAXOS_VOTED && m->slot > w->checks->announced[from->id - 1])
+        w->checks->announced[from->id - 1] = m->slot;
     blob_unref(m->vote.proposal.batch);
 }
 

@@ -87,6 +87,20 @@ static void when_no_majority_has_room_nobody_takes_writes_and_all_read(void)
     trio_free(t);
 }
 
+static void reads_go_on_when_the_disks_fill_behind_an_announced_vote(void)
+{
+    begin();
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
+    trio_mark(t, 2);
+    trio_settle(t);
+    set_full(2, true);
+    set_full(3, true);
+    memset(t->hold, 0, sizeof t->hold);
+    trio_pass(t, 500);
+    OK(reads(1) && reads(2));
+    trio_free(t);
+}
+
 /* Its empty opening batch is all that a new reign needs. */
 static void full_servers_can_still_choose_a_leader(void)
 {
@@ -114,11 +128,11 @@ static void what_a_peer_told_is_forgotten_when_it_falls_silent(void)
 static void a_full_follower_lets_go_of_what_it_cannot_answer(void)
 {
     begin();
-    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = t->hold[TRIO_PAXOS + PAXOS_VOTED] = node_bit(1);
     uint64_t tag = trio_mark(t, 3);
     trio_settle(t);
     set_full(3, true);
-    memset(t->hold, 0, sizeof t->hold);
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
     trio_settle(t);
     IS(t->answers[tag].count, 0);
     trio_pass(t, 3000);
@@ -132,6 +146,7 @@ int main(void)
     TEST(a_full_follower_refuses_and_the_others_go_on);
     TEST(all_refuse_while_the_leader_is_full_and_it_hands_over);
     TEST(when_no_majority_has_room_nobody_takes_writes_and_all_read);
+    TEST(reads_go_on_when_the_disks_fill_behind_an_announced_vote);
     TEST(full_servers_can_still_choose_a_leader);
     TEST(what_a_peer_told_is_forgotten_when_it_falls_silent);
     TEST(a_full_follower_lets_go_of_what_it_cannot_answer);
