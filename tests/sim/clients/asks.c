@@ -161,6 +161,7 @@ static bool is_read(enum ask_kind kind)
 struct call { /* on its way to a server, which may be paused, or gone when it gets there */
     struct server *node;
     uint64_t tag, renewed;
+    uint32_t founding; /* a recovery ends it, because its client and the checks start anew */
     size_t len; /* 0: a read */
     uint8_t request[];
 };
@@ -178,7 +179,10 @@ static void call_arrives(struct world *w, void *ctx)
     struct call *k = ctx;
     struct server *n = k->node;
 
-    (void)w;
+    if (k->founding != w->founding) {
+        free(k);
+        return;
+    }
     if (node_defers(n, call_arrives, k)) return;
     if (n->up && k->len == 0) node_strong_read(n, k->tag, k->renewed);
     if (k->len > 0 && !taken(n, k)) {
@@ -201,7 +205,7 @@ void ask_send(struct client *c, struct ask *a, uint32_t server)
 
     struct call *k = mem_alloc(sizeof *k + request.len);
 
-    *k = (struct call){ .node = n, .tag = a->tag, .len = request.len };
+    *k = (struct call){ .node = n, .tag = a->tag, .founding = w->founding, .len = request.len };
     k->renewed = a->kind == RENEW ? c->session : 0;
     if (request.len > 0) memcpy(k->request, request.ptr, request.len);
     buf_fini(&request);
