@@ -149,7 +149,7 @@ tidelock_layer(log core/log tl_paxos Threads::Threads)
 tidelock_layer(state core/state tl_tree ${ROCKSDB_LIB} stdc++)
 # The one C++ file gets no sanitizers or link-time optimization, so it works with any C compiler.
 enable_language(CXX)
-set(CMAKE_C_LINKER_PREFERENCE 100) # that compiler still links
+set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES 0) # the C compiler links, because the flags are for it
 add_library(rocks_cxx OBJECT core/state/rocks_stopped_key.cc)
 target_include_directories(rocks_cxx PRIVATE ${PROJECT_SOURCE_DIR})
 set_target_properties(rocks_cxx PROPERTIES COMPILE_OPTIONS "-O2;-fno-exceptions;-fno-lto" CXX_STANDARD 20
