@@ -106,17 +106,26 @@ enum kv_step call_record_next(struct resolver *r, uint64_t session, struct buf *
     return step;
 }
 
+/* The inverse of record_path(). */
+static uint64_t record_seq(struct bytes path)
+{
+    uint64_t seq = 0;
+
+    for (size_t i = 0; i < path.len; i++)
+        seq = path.ptr[i] == '-' ? 0 : 10 * seq + (uint64_t) (path.ptr[i] - '0');
+    return seq;
+}
+
+/* It is one step, so it reads only the paths: thousands of records may be uncached. */
 void call_records_prune(struct resolver *r, uint64_t session)
 {
-    struct buf path = { 0 }, data = { 0 };
-    struct deferred record;
+    struct buf path = { 0 };
 
     while (call_record_next(r, session, &path) != KV_NONE) {
-        if (!call_record_read(r, buf_bytes(&path), &data, &record) ||
-            session_judge(&r->pending.view, session, record.asker.seq, 0) !=
-                SESSION_WAITING)
+        const uint64_t seq = record_seq(buf_bytes(&path));
+
+        if (session_judge(&r->pending.view, session, seq, 0) != SESSION_WAITING)
             call_record_delete_at(r, buf_bytes(&path));
     }
     buf_fini(&path);
-    buf_fini(&data);
 }
