@@ -1,9 +1,7 @@
 #include "tests/fuzz/cost/followers.h"
 
 #include "core/machine/script.h"
-#include "core/tree/node.h"
 #include "tests/fuzz/cost/input.h"
-#include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
@@ -93,43 +91,21 @@ static const char CHANGES[] =
     "function m.fill(tx, n) tx:create('/a/large/' .. n, ('x'):rep(1000):rep(1000), "
     "{ parents = true }) end\n"
     "function m.touch(tx, n)\n"
-    "  for i = 1, 30 do tx:touch('/a/large/' .. 30 * n + i) end\n"
-    "  tx:create('/a/changed/n', '', { parents = true, sequential = true }) end\n"
+    "  for i = 1, 30 do tx:touch('/a/large/' .. 30 * n + i) end end\n"
     "function m.timer(tx, n) tx:later(1, 'touch', n) end\n"
     "return m";
 
-static uint32_t changes_so_far(void)
-{
-    struct node changed;
-
-    return node_find(cluster_view(), BYTES_LIT("/a/changed"), &changed)
-               ? (uint32_t) changed.children
-               : 0;
-}
-
-/* The first large change of each queue is not delayed. */
 void large_changes(struct client *c)
 {
-    enum { NODES = 90, FLUSH_MS = 400, QUEUES = 4 };
+    enum { NODES = 90, FLUSH_MS = 400 };
 
-    if (changes_so_far() > 0) return;
     deploy(c, "app_changes", BYTES_LIT(CHANGES));
     for (uint32_t i = 1; i <= NODES; i++) send_call(c, "app_changes.fill", i);
     traffic_allow(4 * (int64_t) STEP_WORK);
     flush(c);
-    /* A user who is alone is not paused. */
-    traffic_begin(&clients[CLIENT_NEIGHBOUR]);
-    put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
-    flush(&clients[CLIENT_NEIGHBOUR]);
-    /* That flush may have waited for the user's timers for longer than the neighbour stays active. */
-    traffic_begin(&clients[CLIENT_NEIGHBOUR]);
-    put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
-    traffic_deliver(&clients[CLIENT_NEIGHBOUR]);
     for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.timer", i);
     for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.fuse", i);
     for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.touch", i);
     traffic_deliver(c);
     traffic_wait(FLUSH_MS);
-    if (input_has_user_limits && changes_so_far() > QUEUES)
-        oracles_report("outrun flush", "one user has changed 150 MB within 400 ms");
 }

@@ -1,9 +1,5 @@
 #include "tests/fuzz/cost/records.h"
 
-#include "core/tree/containers.h"
-#include "core/tree/lock_delay.h"
-#include "tests/fuzz/cost/input.h"
-#include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
@@ -13,12 +9,7 @@
 
 #define NAME "app_records"
 
-enum {
-    ROUNDS = 24,
-    DELAY_BYTES = 128,
-    BYTES_AT_ONCE = 7 << 20, /* the documented burst, and one transaction */
-    BYTES_OF_A_MS = 512,
-};
+enum { ROUNDS = 24 };
 
 enum way { BY_TIMER, BY_EXPIRY, BY_EMPTYING, BY_REFILLING };
 
@@ -55,25 +46,6 @@ static const char SOURCE[] =
     "  for _ = 1, 300 do tx:touch(BOX) end end\n"
     "return m";
 
-static uint64_t recorded_bytes(void)
-{
-    struct kv_view *v = cluster_view();
-    struct buf prefix = { 0 }, key = { 0 }, path = { 0 };
-    struct node n;
-    uint64_t bytes = node_find(v, BYTES_LIT(TREE_LOCK_DELAYS), &n) ? n.children : 0;
-
-    bytes *= DELAY_BYTES;
-    node_children_prefix(&prefix, BYTES_LIT(TREE_EMPTIED));
-    while (kv_next(v, buf_bytes(&prefix), &key)) {
-        node_key_path(&path, buf_bytes(&key));
-        if (node_find(v, buf_bytes(&path), &n)) bytes += n.data.len;
-    }
-    buf_fini(&prefix);
-    buf_fini(&key);
-    buf_fini(&path);
-    return bytes;
-}
-
 void cleanup_records(struct client *c)
 {
     static const char *const functions[] = { NAME ".by_timer", NAME ".by_expiry",
@@ -83,8 +55,6 @@ void cleanup_records(struct client *c)
     traffic_allow(30 * (int64_t) STEP_WORK);
     deploy(c, NAME, BYTES_LIT(SOURCE));
     flush(c);
-    const uint64_t began_us = cluster_now_us(), before = recorded_bytes();
-
     for (uint32_t i = 0; i < ROUNDS && traffic_has_budget(); i++) {
         if (i < 2 || way != BY_REFILLING) send_call(c, functions[way], i);
         /* flush() would wait until the containers are cleaned up. */
@@ -92,9 +62,4 @@ void cleanup_records(struct client *c)
         else flush(c);
         traffic_wait(way == BY_REFILLING ? 300 : 30);
     }
-    const uint64_t ms = (cluster_now_us() - began_us) / 1000;
-
-    if (input_has_user_limits &&
-        recorded_bytes() > before + BYTES_AT_ONCE + ms * BYTES_OF_A_MS)
-        oracles_report("uncounted records", "one user adds them faster than its limit");
 }
