@@ -3,7 +3,7 @@
  * Internal to core/state. A seek cannot pause between the files of level 0, and can load a large value
  * from each of them. RocksDB slows down ordinary writes when these files pile up, but not ingested
  * ones. So while level 0 is crowded, a flush with a large value writes only one file, and the next
- * flush waits. The leader then pauses those who write much (core/resolver/txn/pacing.h).
+ * flush waits. The write gate then pauses those who write much (core/scheduler/scheduler.h).
  *
  * A flush of small values adds little to a seek, and does not delay the next one. */
 #ifndef CORE_STATE_LEVEL0_H

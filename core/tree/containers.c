@@ -36,7 +36,6 @@ static void record_create(struct tx *t, struct bytes paths, uint64_t pause_ms)
     op.path = bytes_str(path);
     if (node_find(&t->over.view, op.path, &n)) return;
     tx_append_uncounted(t, &op);
-    t->record_bytes += op.path.len + paths.len;
 }
 
 static void records_create(struct tx *t, struct bytes paths, uint64_t pause_ms)

@@ -9,8 +9,6 @@
 #include "core/tree/tx_inside.h"
 #include "core/tree/tx_meter.h"
 
-enum { RECORD_BYTES = 128 };
-
 static struct bytes record_path(char room[LOCK_DELAY_PATH_BYTES], uint64_t first,
                                 uint64_t second)
 {
@@ -110,7 +108,6 @@ static void replace_record(struct tx *t, const struct op *op)
         tx_append_uncounted(t, &(struct op){ .kind = OP_DELETE, .path = op->path });
     }
     tx_append_uncounted(t, op);
-    t->record_bytes += RECORD_BYTES;
 }
 
 static void add_to_directory(struct tx *t, struct bytes path, uint64_t delay_ms)

@@ -35,7 +35,6 @@ static bool quotas_bear(struct kv_view *v, struct bytes path, uint64_t nodes,
 
 bool overdraft_allows(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes)
 {
-    if (t->is_overdrawn) return false;
     if (t->overdraft < (nodes > 0 ? OVERDRAFT_ALL : OVERDRAFT_DATA)) return false;
     return tree_bears(t->limits.nodes, t->tally.nodes, nodes, OVERDRAFT_MARGIN_NODES) &&
            tree_bears(t->limits.bytes, t->tally.bytes, bytes, OVERDRAFT_MARGIN_BYTES) &&

@@ -61,8 +61,8 @@ void tx_reset(struct tx *t)
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
-    t->full = t->is_overdrawn = t->flush_is_behind = t->resumes_cleanup = false;
-    t->rewritten_bytes = t->reserve_bytes = t->record_bytes = 0;
+    t->full = t->flush_is_behind = t->resumes_cleanup = false;
+    t->rewritten_bytes = t->reserve_bytes = 0;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
     t->waited_before_us = kv_waited_us(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);

@@ -81,7 +81,6 @@ struct tx {
     size_t rewritten_bytes; /* counted only while `full` */
     /* With `full`: what it and its user's earlier transactions have added without an overdraft. */
     uint64_t reserve_bytes;
-    bool is_overdrawn; /* with `full`: its user has used up the overdraft */
     uint64_t loaded_before; /* kv_loaded_bytes() at its start */
     uint64_t seeks_before_us; /* likewise kv_slow_seeks_us() */
     uint64_t waited_before_us; /* likewise kv_waited_us() */
@@ -96,7 +95,6 @@ struct tx {
     uint64_t cost_remainder; /* not added to *work yet; kept by tx_reset() */
     struct buf emptied; /* containers that may have lost their last child, buf_put_bytes() */
     bool resumes_cleanup; /* `emptied` comes from a record: see containers.h */
-    uint64_t record_bytes; /* of new lock delays and lists of containers, which no quota counts */
     struct buf why;     /* of a refusal: what its code does not tell; else empty */
     struct subtree_prefetches *prefetches; /* of what it stands on; NULL: it reads what it needs at once */
     struct io_budget *io_budget; /* NULL: it waits for the disk however long that takes */

@@ -34,7 +34,6 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->flush_is_behind = around->flush_is_behind;
     t->rewritten_bytes = around->rewritten_bytes;
     t->reserve_bytes = around->reserve_bytes;
-    t->is_overdrawn = around->is_overdrawn;
     t->overdraft = around->overdraft;
     t->nodes_before = around->nodes_before;
     t->bytes_before = around->bytes_before;
@@ -83,7 +82,6 @@ int tx_join(struct tx *around, struct tx *t)
     around->cost = t->cost;
     around->rewritten_bytes = t->rewritten_bytes;
     around->reserve_bytes = t->reserve_bytes;
-    around->record_bytes += t->record_bytes;
     kv_overlay_move(&t->over, &around->over, around->zxid);
     return 0;
 }

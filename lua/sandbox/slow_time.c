@@ -13,7 +13,6 @@ static _Thread_local struct {
         began_cpu_ns; /* an upper bound, because reading that clock takes a system call */
     uint64_t free_used_ns; /* it shrinks with the time between two slow measurements */
     uint64_t slow_ended_ns;
-    uint64_t total_ns;
     unsigned depth;
 } timing;
 
@@ -65,11 +64,5 @@ uint64_t slow_time_end_ns(uint64_t explained_ns)
 
     timing.free_used_ns = lower(slow_ns, FREE_NS);
     timing.slow_ended_ns = now_ns;
-    timing.total_ns += slow_ns - timing.free_used_ns;
     return slow_ns - timing.free_used_ns;
-}
-
-uint64_t slow_time_total_us(void)
-{
-    return timing.total_ns / 1000;
 }

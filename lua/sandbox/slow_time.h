@@ -14,7 +14,6 @@
 /* Measurements may nest. The outermost one includes the others, which return 0. */
 void slow_time_begin(void);
 uint64_t slow_time_end_ns(uint64_t explained_ns);
-uint64_t slow_time_total_us(void); /* the sum of those results */
 void slow_time_explain(
     uint64_t ns); /* work of the current measurement that costs no fuel */
 /* Returns the thread's CPU time. After the thread has slept, time counts only from such a call. */

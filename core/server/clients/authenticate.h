@@ -47,7 +47,7 @@ void auth_init(struct conn *c);
 
 /* Returns the principal number that the connection's requests carry. */
 uint64_t auth_principal(const struct conn *c);
-/* Returns the fair-queue flow of the connection's requests (core/replica/fair.h). */
+/* Returns the flow that selects the account of the connection's requests (core/scheduler/account_id.h). */
 uint64_t auth_flow(const struct conn *c);
 /* True if the connection may attach the session. A session opened by an authenticated user is
  * reserved for that user. */
