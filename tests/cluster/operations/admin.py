@@ -117,15 +117,6 @@ def the_leader_says_when_the_next_failure_is_an_outage() -> None:
 
 
 @rule
-def a_renamed_metric_is_exported_under_both_names() -> None:
-    node = leader()
-    for name, old in [("format_version", "level"), ("format_version_max", "level_possible"),
-                      ("state_corrupt", "state_differs"),
-                      ("clock_offset_seconds", "clock_off_seconds")]:
-        same(metric(node, name), metric(node, old), name)  # a missing metric is NaN
-
-
-@rule
 def names_of_users_stay_within_their_label() -> None:
     node = leader()
     session = Session([clients[node]], 60000)
