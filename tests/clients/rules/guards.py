@@ -49,8 +49,9 @@ def a_block_guards_its_writes_and_calls(s: Context) -> None:
     s.driver.do("inside", 1, "release", s.at("inner"))
     s.driver.do("tell", 1, "return")
     s.driver.result(block)
-    same([r.args[0] for r in s.requests("call") if "guard" in r.options], ["counter.add"],
-         "the guarded calls")
+    guarded = [r for r in s.requests("call") if "guard" in r.options]
+    same([r.args[0] for r in guarded if list(r.options["guard"][0]) != ["/", 0]], ["counter.add"],
+         "the guarded calls, apart from a wait that names its grants to detect deadlocks")
 
 
 @rule
