@@ -40,6 +40,7 @@ class Case(NamedTuple):
 
 
 CONFIG = ("config put PATH/c 1", "config put PATH/c 2")
+QUEUE_ITEM = r'call queue.add {"path":"PATH/q","value":"item\n"}'
 RECIPE = ("recipe put one.lua mine", "recipe put two.lua mine")
 CASES = {
     "get": Case("get PATH"),
@@ -48,6 +49,9 @@ CASES = {
     "tree": Case("tree PATH"),
     "watch": Case("watch PATH --recursive --snapshot", follows=True),
     "why": Case("why PATH"),
+    "history": Case("history PATH"),
+    "revert": Case("revert PATH", ("set PATH x",)),
+    "forget": Case("forget PATH"),
     "export json": Case("export json PATH"),
     "create": Case("create PATH/a/b --parents"),
     "set": Case("set PATH x"),
@@ -66,6 +70,7 @@ CASES = {
     "elect": Case("elect PATH/e -- true"),
     "elect --observe": Case("elect PATH/e --observe", follows=True,
                             beside="elect PATH/e -- sleep 300"),
+    "queue work": Case("queue work PATH/q -- cat", (QUEUE_ITEM,), follows=True),
     "config put": Case("config put PATH/c 1"),
     "config get": Case("config get PATH/c", CONFIG),
     "config versions": Case("config versions PATH/c", CONFIG),
@@ -234,7 +239,8 @@ def check(number: int, case: Case, needs: str) -> None:
 
 @rule
 def the_table_lists_every_command_and_each_has_a_case() -> None:
-    commands = set(re.findall(r"^## tidelock (.*)$", read_page("cli.md"), re.M))
+    commands = set(re.findall(r"^  ([a-z]+(?: [a-z]+)?)  ", read_page("cli.md"), re.M))
+    assert {"get", "recipe put"} <= commands, "cli.md has another layout"
     table = documented()
     same(sorted(commands - set(table)), [], "commands that command-permissions.md lacks")
     same(sorted(CASES), sorted(name for name, needs in table.items()
