@@ -35,6 +35,7 @@ class Case(NamedTuple):
     names: str = ""  # what the denial names, if another permission would do as well
     has_effect: bool = True  # if not, it needs no permission on this cluster
     tries_more: bool = False  # it is documented to use a further permission if it has it
+    monitor_suffices: bool = False  # it is documented to work with `monitor /` instead
     beside: str = ""  # a command that root keeps running meanwhile
     follows: bool = False  # it prints a line and keeps running
 
@@ -48,7 +49,7 @@ CASES = {
     "ls": Case("ls PATH"),
     "tree": Case("tree PATH"),
     "watch": Case("watch PATH --recursive --snapshot", follows=True),
-    "why": Case("why PATH"),
+    "why": Case("why PATH", monitor_suffices=True),
     "history": Case("history PATH"),
     "revert": Case("revert PATH", ("set PATH x",)),
     "forget": Case("forget PATH"),
@@ -222,10 +223,14 @@ def check(number: int, case: Case, needs: str) -> None:
                    for word in words.split(",")]
     if needs == "Any user" and "tester.access" not in command:
         expect_denied(command, "authentication required", has_key=False)
+    # The two smaller cluster permissions must not stand in for anything else.
+    others = [("backup", "/")] + ([] if case.monitor_suffices else [("monitor", "/")])
     for missing in permissions if case.has_effect else ():
-        # The two smaller cluster permissions must not stand in for anything else.
-        grant([p for p in permissions + [("backup", "/"), ("monitor", "/")] if p != missing])
+        grant([p for p in permissions + others if p != missing])
         expect_denied(command, "`%s`" % (case.names or missing[0]))
+    if case.monitor_suffices:
+        grant([("monitor", "/")])
+        expect_allowed(command, case)
     grant(permissions)
     if not case.beside:
         expect_allowed(command, case)
@@ -239,7 +244,7 @@ def check(number: int, case: Case, needs: str) -> None:
 
 @rule
 def the_table_lists_every_command_and_each_has_a_case() -> None:
-    commands = set(re.findall(r"^  ([a-z]+(?: [a-z]+)?)  ", read_page("cli.md"), re.M))
+    commands = set(re.findall(r"^  ([a-z]+(?: [a-z]+)?) ", read_page("cli.md"), re.M))
     assert {"get", "recipe put"} <= commands, "cli.md has another layout"
     table = documented()
     same(sorted(commands - set(table)), [], "commands that command-permissions.md lacks")
