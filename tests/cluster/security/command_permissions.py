@@ -230,7 +230,7 @@ def check(number: int, case: Case, needs: str) -> None:
         expect_denied(command, "`%s`" % (case.names or missing[0]))
     if case.monitor_suffices:
         grant([("monitor", "/")])
-        expect_allowed(command, case)
+        expect_allowed(command, case._replace(tries_more=True))
     grant(permissions)
     if not case.beside:
         expect_allowed(command, case)
