@@ -44,7 +44,8 @@ def blocks(page, language):
 def execute(*command, env=None):
     done = subprocess.run(command, env=env or variables, cwd=folder, capture_output=True,
                           text=True, timeout=LIMIT, stdin=subprocess.DEVNULL)
-    same((done.returncode, done.stderr), (0, ""), " ".join(command)[:80])
+    errors = re.sub(r"tidelock: dev start: the admin page is at \S+\n", "", done.stderr)
+    same((done.returncode, errors), (0, ""), " ".join(command)[:80])
     return done.stdout
 
 
