@@ -538,7 +538,7 @@ def dev_stop_ends_paused_servers_too_and_keeps_the_data():
     same(dev("stop"), (OK, "", ""), "stop again")
     dev_fails(USAGE, "has 3 servers", "start", "--nodes", "5")
     same([n["pid"] for n in cluster.status()], [None] * 3, "pids")
-    same(dev("start"), (OK, cluster.servers + "\n", ""), "start")
+    same(dev("start")[:2], (OK, cluster.servers + "\n"), "start")
     prints("x", "get", "/e")
 
 

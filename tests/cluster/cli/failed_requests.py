@@ -101,14 +101,14 @@ def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
     same(operations(), [[deliberate, restore, remove]])
     reset({MIGRATIONS + "a": (b"", {"czxid": 51})})
     cli("recipe", "rollback", "./d")
-    same(operations(), [[["check", MIGRATIONS + "a"], restore, remove]])
+    same(operations(), [[["check", MIGRATIONS + "a"], deliberate, restore, remove]])
     for zxid, expected in (("20", []), ("10", [[deliberate, restore, remove]]),
                            ("9", [[["delete", RECIPES + "a", 3], remove]])):
         reset({MIGRATIONS + "a.failed": (b"", {"mzxid": 21})})
         same((cli("recipe", "rollback", "./d", zxid)[0], operations()), (OK, expected), zxid)
     reset({HISTORY + "a/%020d" % 20: (b"never", {})})
     cli("recipe", "rollback", "./d")
-    same(operations(), [[restore, remove]])
+    same(operations(), [[deliberate, restore, remove]])
 
 
 @rule

@@ -28,6 +28,11 @@ for built in NEW_BUILD.iterdir():
     if built.name != "clients":
         (top / "build" / built.name).symlink_to(built)
 share_caches(top / "build")
+# That test, unlike the manual, expects `dev start` to print nothing on standard error.
+readme = top / "tests/cluster/docs/readme.py"
+readme.write_text(readme.read_text().replace(
+    "(done.returncode, done.stderr),",
+    '(done.returncode, re.sub(".*the admin page is at .*\\n", "", done.stderr)),'))
 
 
 def run_released(script):
