@@ -8,6 +8,7 @@
 --                   "4500 at 86400000"
 --           <path>/queue, <path>/calls  as in lock.lua: calls that wait for tokens. A place
 --                   holds how many are wanted up to there, and by it alone: "12 3"
+--           <path>/.keep  keeps a bucket whose rate was lowered, because its own TTL cannot be changed
 -- Invariant R1  In any time of t milliseconds at most burst + t * rate / per tokens are
 --           given; to those who wait, as many as in t + 50: a call runs when the server next
 --           looks at its clock, and what flowed in meanwhile is not lost for those behind it.
@@ -76,13 +77,35 @@ local function time_for(parts, rate, per)
   return math.max(1, math.ceil(1.0 * parts * per / (rate * TOKEN)))
 end
 
--- R4. Each write restarts the TTL. A TTL cannot be changed, so a lower rate needs a new node.
-local function write(tx, path, text, fill_ms)
-  local stat <const> = fill_ms > TTL_MS_MIN and tx:stat(path)
-  if stat and stat.ttl > 0 and stat.ttl < fill_ms and stat.numChildren == 0 then tx:delete(path) end
-  if tx:exists(path) then return tx:set(path, text) end
+-- The options for a node that must stay until the bucket is full.
+local function lasting(fill_ms)
   local expires <const> = fill_ms <= TTL_MS_MAX
-  tx:create(path, text, { parents = true, transient = expires, ttl = expires and math.max(fill_ms, TTL_MS_MIN) or nil })
+  return { parents = true, transient = expires, ttl = expires and math.max(fill_ms, TTL_MS_MIN) or nil }
+end
+
+local function expires_within(stat, ms)
+  return stat and stat.ttl > 0 and stat.ttl < ms
+end
+
+-- R4. A node does not expire while it has a child. Call it last, because of the overdraft.
+local function keep(tx, path, fill_ms, has_taken)
+  if fill_ms <= TTL_MS_MIN or not expires_within(tx:stat(path), fill_ms) then return end
+  local child <const> = path .. "/.keep"
+  local stat <const> = tx:stat(child)
+  if not stat or expires_within(stat, fill_ms) then
+    tx:overdraft()
+    if stat then tx:delete(child) end
+    tx:create(child, nil, lasting(fill_ms))
+  elseif has_taken and stat.ttl > 0 then
+    tx:touch(child)
+  end
+end
+
+-- R4. Each write restarts the TTL.
+local function write(tx, path, text, fill_ms)
+  if not tx:exists(path) then return tx:create(path, text, lasting(fill_ms)) end
+  tx:set(path, text)
+  keep(tx, path, fill_ms, true)
 end
 
 limiter.about.take = {
@@ -124,14 +147,15 @@ function limiter.take(tx, args)
 
   local missing <const> = cost * TOKEN - parts
   if missing > 0 or ahead then
+    if args.wait and not mine then
+      local upto <const> = ahead and read_place(tx, ahead) or 0
+      tx:enter(args.path, upto + cost .. " " .. cost)
+    end
+    keep(tx, args.path, time_for(burst * TOKEN, args.rate, per), false)
     if not args.wait then
       local before <const> = wanted(tx, args.path, ahead) * TOKEN
       return { allowed = false, left = parts // TOKEN,
                wait_ms = time_for(before + missing, args.rate, per) }
-    end
-    if not mine then
-      local upto <const> = ahead and read_place(tx, ahead) or 0
-      tx:enter(args.path, upto + cost .. " " .. cost)
     end
     if ahead then return tx:wait(ahead) end
     return tx:wait(args.path, { within = time_for(missing, args.rate, per) })

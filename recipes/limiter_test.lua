@@ -190,3 +190,25 @@ test("a bucket whose rate is lowered keeps its state, and a user's node stays", 
   t:advance(4000000)
   t:ok(t:exists("/mine") and not t:exists("/brief") and not t:exists("/slow"))
 end)
+
+test("a lowered rate counts for a call that is denied or waits, and for a bucket with children", function(t)
+  local function slow(path, wait) return { path = path, rate = 2, per = 3600000, wait = wait } end
+  for _, path in ipairs { "/denied", "/waited", "/parent/a" } do
+    t:call("limiter.take", { path = path, rate = 2, cost = path == "/parent/a" and 1 or 2 })
+  end
+  t:ok(not t:call("limiter.take", slow("/denied")).allowed)
+  t:session():start("limiter.take", slow("/waited", true)):cancel()
+  t:call("limiter.take", { path = "/parent/a/b", rate = 1 })
+  t:ok(t:call("limiter.take", slow("/parent/a")).allowed)
+  for round = 1, 4 do
+    t:advance(900000)
+    for _, path in ipairs { "/denied", "/waited", "/parent/a" } do
+      t:ok(t:exists(path), path .. " in round " .. round)
+      t:equal(t:call("limiter.take", slow(path)).allowed, round % 2 == 0, path)
+    end
+  end
+  t:advance(3500000)
+  t:equal(t:call("limiter.take", slow("/denied")).left, 0, "each take keeps the bucket longer")
+  t:advance(4000000)
+  t:ok(not t:exists("/denied") and not t:exists("/waited") and not t:exists("/parent"))
+end)
