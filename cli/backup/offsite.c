@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/backup/writer.h"
+#include "cli/common/interrupt.h"
 #include "cli/common/report.h"
 #include "core/archive/directory.h"
 #include "core/base/host_paths.h"
@@ -17,8 +18,8 @@
 #include "core/base/setting.h"
 #include "core/base/text.h"
 
-/* Holds the path of the file that is being uploaded. The other site may have a truncated copy,
- * which a listing does not reveal. */
+/* Has a line with the path of each file whose upload began and did not succeed. The other site may
+ * have a truncated copy, which a listing does not reveal. */
 #define UPLOADING "uploading.part"
 
 enum {
@@ -211,36 +212,94 @@ static int list_local(const struct offsite *s, const struct options *o, struct b
 
 /* --- uploads --- */
 
+static bool next_path(struct bytes *lines, struct offsite_path *path)
+{
+    if (lines->len == 0) return false;
+    const struct bytes line = text_line(lines);
+
+    snprintf(path->text, sizeof path->text, "%.*s", PRINTED(line));
+    return true;
+}
+
+/* Also forgets the files that no longer exist, which limits the length of the list. */
+static int note_upload(const struct offsite *s, const struct options *o, const char *path,
+                       bool is_unfinished)
+{
+    const struct offsite_path list = path_of(s->backups, UPLOADING);
+    struct buf old = { 0 }, text = { 0 };
+    struct offsite_path other;
+
+    read_file(list.text, &old);
+    for (struct bytes rest = buf_bytes(&old); next_path(&rest, &other);) {
+        if (strcmp(other.text, path) != 0 && access(other.text, F_OK) == 0)
+            buf_printf(&text, "%s\n", other.text);
+    }
+    if (is_unfinished) buf_printf(&text, "%s\n", path);
+    if (text.len == 0) (void) unlink(list.text);
+    const int error =
+        text.len == 0 ? 0 : archived_write(s->backups, UPLOADING, buf_bytes(&text));
+
+    buf_fini(&old);
+    buf_fini(&text);
+    errno = error;
+    return error == 0 ? 0 : backup_report_error(o, s->backups, "write to it");
+}
+
 static int upload_file(const struct offsite *s, const struct offsite_run *t,
                        const char *command, const char *path)
 {
-    errno = archived_write(s->backups, UPLOADING, bytes_str(path));
-    if (errno != 0) return backup_report_error(t->o, s->backups, "write to it");
-    const int status = offsite_run_upload(t, command, path);
+    int status = note_upload(s, t->o, path, true);
 
-    if (status == 0) (void) unlink(path_of(s->backups, UPLOADING).text);
-    return status;
+    if (status == 0) status = offsite_run_upload(t, command, path);
+    return status == 0 ? note_upload(s, t->o, path, false) : status;
 }
 
-static int repeat_upload(const struct offsite *s, const struct offsite_run *t,
-                         const char *command)
+static bool is_listed(const struct offsite *s, const char *name)
 {
-    struct buf path = { 0 };
+    for (size_t i = 0; i < offsite_count(s); i++) {
+        if (strcmp(offsite_at(s, i)->name, name) == 0) return true;
+    }
+    EACH_FILE(f, &s->archived)
+    {
+        if (strcmp(strrchr(archived_path(s, f).text, '/') + 1, name) == 0) return true;
+    }
+    return false;
+}
 
-    read_file(path_of(s->backups, UPLOADING).text, &path);
-    buf_put_u8(&path, '\0');
-    const char *text = (const char *) path.ptr;
-    const int status = access(text, R_OK) == 0 ? upload_file(s, t, command, text) : 0;
+/* Storage that refuses overwrites rejects every repetition, so a failure is only a warning. */
+static int repeat_upload(const struct offsite *s, const struct offsite_run *t,
+                         const char *command, const char *path)
+{
+    const char *name = strrchr(path, '/');
 
-    buf_fini(&path);
+    if (name == NULL || !is_listed(s, name + 1) ||
+        offsite_run_overwrite(t, command, path) == 0)
+        return note_upload(s, t->o, path, false);
+    if (interrupt_came() != 0) return CLI_FAILED;
+    report_note(
+        t->o->command,
+        "warning: the uploaded copy of %s may be truncated, and could not be replaced",
+        path);
+    return 0;
+}
+
+static int repeat_uploads(const struct offsite *s, const struct offsite_run *t,
+                          const char *command)
+{
+    struct buf list = { 0 };
+    struct offsite_path path;
+    int status = 0;
+
+    read_file(path_of(s->backups, UPLOADING).text, &list);
+    for (struct bytes rest = buf_bytes(&list); status == 0 && next_path(&rest, &path);)
+        status = repeat_upload(s, t, command, path.text);
+    buf_fini(&list);
     return status;
 }
 
 static int expect_listed(const struct offsite *s, const struct options *o, const char *name)
 {
-    for (size_t i = 0; i < offsite_count(s); i++) {
-        if (strcmp(offsite_at(s, i)->name, name) == 0) return 0;
-    }
+    if (is_listed(s, name)) return 0;
     report_note(o->command,
                 "the backup failed: the `list` command does not show %s after its upload; "
                 "`upload` and `list` must use the same place",
@@ -273,12 +332,12 @@ static int upload_archive(const struct offsite *s, const struct offsite_run *t,
 int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *command,
                    const char *name)
 {
-    int status = repeat_upload(s, t, command);
+    int status = upload_file(s, t, command, path_of(s->backups, name).text);
 
-    if (status == 0) status = upload_file(s, t, command, path_of(s->backups, name).text);
     if (status == 0) status = offsite_list(s, t);
     if (status == 0) status = expect_listed(s, t->o, name);
-    return status == 0 && s->archive[0] != '\0' ? upload_archive(s, t, command) : status;
+    if (status == 0 && s->archive[0] != '\0') status = upload_archive(s, t, command);
+    return status == 0 ? repeat_uploads(s, t, command) : status;
 }
 
 /* --- downloads --- */

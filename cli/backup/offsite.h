@@ -52,7 +52,7 @@ static inline const struct offsite_backup *offsite_at(const struct offsite *s, s
 int offsite_list(struct offsite *s, const struct offsite_run *t);
 
 /* Uploads the new backup `name`, checks that it arrived, and uploads the archive files whose slots
- * the other site lacks. An upload that failed earlier is repeated first. */
+ * the other site lacks. Then tries to replace what failed uploads have left there. */
 int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *command,
                    const char *name);
 

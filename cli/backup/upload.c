@@ -53,6 +53,7 @@ static bool await(pid_t pid, uint64_t until_ms, struct remote *lock, int *result
     return true;
 }
 
+/* `kind` is NULL for an upload that the backup depends on. */
 static int report_failure(const struct options *o, const char *kind, const char *path,
                           bool finished, int result)
 {
@@ -63,7 +64,7 @@ static int report_failure(const struct options *o, const char *kind, const char 
         snprintf(how, sizeof how, "exited with status %d", WEXITSTATUS(result));
     else if (finished)
         snprintf(how, sizeof how, "was killed by signal %d", WTERMSIG(result));
-    if (strcmp(kind, "upload") == 0) {
+    if (kind == NULL) {
         report_note(o->command,
                     "the backup failed: the upload command %s. The local copy is %s", how,
                     path);
@@ -103,6 +104,12 @@ struct offsite_run offsite_run_begin(const struct options *o, struct remote *loc
 }
 
 int offsite_run_upload(const struct offsite_run *t, const char *command, const char *path)
+{
+    return run(t, NULL, command, path, path, STDERR_FILENO);
+}
+
+int offsite_run_overwrite(const struct offsite_run *t, const char *command,
+                          const char *path)
 {
     return run(t, "upload", command, path, path, STDERR_FILENO);
 }

@@ -16,6 +16,9 @@ struct offsite_run offsite_run_begin(const struct options *o, struct remote *loc
 /* These print any error, and return the exit status. The command gets `path` in $TIDELOCK_BACKUP,
  * and its last component in $TIDELOCK_BACKUP_NAME. `kind` names the command in messages. */
 int offsite_run_upload(const struct offsite_run *t, const char *command, const char *path);
+/* The same for a file that the other site already has. Its failure is not that of the backup. */
+int offsite_run_overwrite(const struct offsite_run *t, const char *command,
+                          const char *path);
 int offsite_run_to_file(const struct offsite_run *t, const char *kind, const char *command,
                         const char *path, int output);
 
