@@ -1,14 +1,14 @@
 #include "core/base/os_file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "core/base/errors.h"
 
-enum { PIECE_BYTES = 1 << 16, FOLDERS_OPEN_MAX = 16 };
+enum { PIECE_BYTES = 1 << 16 };
 
 long os_read(int fd, void *to, size_t len)
 {
@@ -65,15 +65,31 @@ bool os_sync_folder_of(const char *path)
     return done;
 }
 
-static int remove_one(const char *path, const struct stat *s, int type, struct FTW *ftw)
+static bool remove_entry(int parent, const char *name)
 {
-    (void) s, (void) type, (void) ftw;
-    return remove(path);
+    return unlinkat(parent, name, 0) == 0 || unlinkat(parent, name, AT_REMOVEDIR) == 0;
+}
+
+/* Removing a mount point fails with EBUSY instead of ENOTEMPTY. Unlike a comparison of devices, that
+ * also reveals a bind mount. */
+static void remove_tree_at(int parent, const char *name)
+{
+    const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+
+    for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
+        if (!remove_entry(fd, e->d_name) && (errno == ENOTEMPTY || errno == EEXIST))
+            remove_tree_at(fd, e->d_name);
+    }
+    if (dir != NULL) closedir(dir);
+    else if (fd >= 0) close(fd);
+    (void) remove_entry(parent, name);
 }
 
 void os_remove_tree(const char *path)
 {
-    (void) nftw(path, remove_one, FOLDERS_OPEN_MAX, FTW_DEPTH | FTW_PHYS);
+    remove_tree_at(AT_FDCWD, path);
 }
 
 int os_error_code(int error)

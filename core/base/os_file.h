@@ -14,7 +14,8 @@ bool os_write_all(int fd, struct bytes content);
 
 bool os_sync_folder(const char *folder);
 bool os_sync_folder_of(const char *path);
-void os_remove_tree(const char *path); /* best effort; does not follow symbolic links */
+/* Best effort. Does not follow symbolic links, or enter a mount below `path`. */
+void os_remove_tree(const char *path);
 
 /* Maps an errno to ERR_DISK_FULL, ERR_NOT_PERMITTED or ERR_IO. */
 int os_error_code(int error);
