@@ -13,11 +13,25 @@
 
 enum { DIRECTORY_BYTES_MAX = 200 };
 
+/* Skips the components that name no directory. */
+static struct bytes next_component(struct bytes *path)
+{
+    while (path->len > 0) {
+        const struct bytes name = bytes_cut(path, '/');
+
+        if (name.len > 0 && !bytes_equal(name, BYTES_LIT("."))) return name;
+    }
+    return BYTES_LIT("");
+}
+
 static bool is_below(const char *path, const char *top)
 {
-    const size_t len = strlen(top);
+    struct bytes rest = bytes_str(path), above = bytes_str(top);
 
-    return strncmp(path, top, len) == 0 && (path[len] == '/' || path[len] == '\0');
+    for (struct bytes name; (name = next_component(&above)).len > 0;) {
+        if (!bytes_equal(name, next_component(&rest))) return false;
+    }
+    return true;
 }
 
 static bool is_plain_path(const char *path)
@@ -50,9 +64,18 @@ int host_bundle_check_directory(const struct options *o, const char *name, const
     return CLI_OK;
 }
 
-const char *host_bundle_peer(const struct host_bundle *b)
+/* Losing or erasing the data must not take the backups along. */
+static int check_beside_data(const struct options *o, const struct host_bundle *b,
+                             const char *name, const char *path)
 {
-    return b->advertise_peer[0] != '\0' ? b->advertise_peer : b->peer;
+    const int status = host_bundle_check_directory(o, name, path);
+
+    if (status != CLI_OK || (!is_below(path, b->data) && !is_below(b->data, path)))
+        return status;
+    return report_usage(o->command,
+                        "%s (%s) and data (%s) must not contain each other; choose "
+                        "separate directories",
+                        name, path, b->data);
 }
 
 /* A calendar can only repeat a period that divides an hour or a day. */
@@ -136,6 +159,7 @@ static int parse(const struct options *o, const char *name, struct bytes text,
     for (struct pem_reader r = { .rest = text }; pem_next(&r, &part);) {
         if (part.label.ptr != NULL) buf_put_bytes_raw(&b->pem, part.source);
     }
+    settings_peer(text, b->peer);
     if (b->backups[0] != '\0' &&
         (b->erase[0] != '\0' || (b->pem.len > 0 && strcmp(b->tls, HOST_PEM) == 0)))
         return CLI_OK;
@@ -174,9 +198,9 @@ int host_bundle_parse(const struct options *o, const char *name, struct bytes te
     int status = parse(o, name, text, b);
 
     if (status == CLI_OK) status = host_bundle_check_directory(o, "data", b->data);
-    if (status == CLI_OK) status = host_bundle_check_directory(o, "backups", b->backups);
+    if (status == CLI_OK) status = check_beside_data(o, b, "backups", b->backups);
     if (status == CLI_OK && b->archive[0] != '\0')
-        status = host_bundle_check_directory(o, "archive", b->archive);
+        status = check_beside_data(o, b, "archive", b->archive);
     return status == CLI_OK ? check_backup_settings(o, b) : status;
 }
 

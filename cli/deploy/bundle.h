@@ -10,7 +10,7 @@
  *     backup-keep, backup-every, upload, download, list   for the backup job
  *     file           NAME:BASE64, a file for /etc/tidelock/files; may be repeated
  *     administrator  the hash of the first administrator's key (first_admin.h)
- *     replaces       the peer address of a member to remove once this server votes
+ *     replaces       the peer addresses of the members to remove once this server votes
  *     retired-cas    the fingerprints of the CAs that this bundle's CA replaces (host_ca.h)
  *     rebuild        restore, recover or join, with the keys rebuild-* (host_data.h)
  *     erase          yes: the host was removed, and the bundle has no certificate */
@@ -19,6 +19,7 @@
 
 #include "cli/common/options.h"
 #include "core/base/host_paths.h"
+#include "core/client/protocol/servers.h"
 
 #define DEPLOY_ACCOUNT     "tidelock"
 #define DEPLOY_ACCESS_FILE "admin.access"
@@ -52,14 +53,13 @@ enum { HOST_BUNDLE_VALUE_MAX = 8192 };
     X(archive, "archive", true)                                                            \
     X(members, "members", true)                                                            \
     X(join, "join", true)                                                                  \
-    X(peer, "peer", true)                                                                  \
-    X(advertise_peer, "advertise-peer", true)                                              \
     X(tls, "tls", true)
 
 /* A setting that the bundle lacks is "". */
 struct host_bundle {
     struct buf config, pem;
-    struct buf files; /* each name and content, from buf_put_bytes() */
+    struct buf files;           /* each name and content, from buf_put_bytes() */
+    char peer[SERVER_TEXT_MAX]; /* by which the cluster knows this server */
 #define X(member, key, is_for_server) char member[HOST_BUNDLE_VALUE_MAX];
     HOST_BUNDLE_KEYS(X)
 #undef X
@@ -71,8 +71,6 @@ int host_bundle_parse(const struct options *o, const char *name, struct bytes te
                       struct host_bundle *b);
 void host_bundle_fini(struct host_bundle *b);
 
-/* The address by which the cluster knows this server. */
-const char *host_bundle_peer(const struct host_bundle *b);
 /* The period of the backups. 0: the setting is invalid. */
 unsigned host_bundle_backup_minutes(const struct host_bundle *b);
 bool host_bundle_uploads(const struct host_bundle *b);

@@ -33,21 +33,63 @@ static int read_settings(const struct deploy_dir *d, const char *name, const cha
                         each.at.key, each.mistake);
 }
 
-/* A server that is alone names itself, which is never a way to create a cluster. */
-static void put_join(struct buf *text, const struct deploy_dir *d, const char *host)
+/* A replaced host that has been added again stays a member. */
+static void put_replaced(struct buf *replaced, const struct deploy_dir *d, const char *host)
+{
+    struct buf all = { 0 }, listed = { 0 };
+
+    (void) directory_put_setting(&all, d, host, "replaces");
+    directory_put_peers(&listed, d);
+    for (struct bytes rest = buf_bytes(&all); rest.len > 0;) {
+        const struct bytes peer = text_trim(bytes_cut(&rest, ','));
+
+        if (!item_is_among(peer, buf_bytes(&listed)))
+            buf_printf(replaced, "%s%.*s", replaced->len > 0 ? ", " : "", PRINTED(peer));
+    }
+    buf_fini(&all);
+    buf_fini(&listed);
+}
+
+static void put_if_it_fits(struct buf *join, const char *address)
+{
+    if (join->len + strlen(address) + 2 <= JOIN_BYTES_MAX)
+        buf_printf(join, "%s%s", join->len > 0 ? ", " : "", address);
+}
+
+/* The hosts that a server replaces may be the only members yet. A server that is alone names itself,
+ * which is never a way to create a cluster. */
+static void put_join(struct buf *text, const struct deploy_dir *d, const char *host,
+                     struct bytes replaced)
 {
     char address[SERVER_TEXT_MAX];
-    size_t len = 0;
+    struct buf join = { 0 };
+    struct server s;
 
     for (size_t i = 0; i < d->count; i++) {
         directory_client_of(d, d->hosts[i], address);
-        if ((d->count > 1 && strcmp(d->hosts[i], host) == 0) ||
-            len + strlen(address) > JOIN_BYTES_MAX)
-            continue;
-        buf_printf(text, "%s%s", len == 0 ? "join = " : ", ", address);
-        len += strlen(address) + 2;
+        if (strcmp(d->hosts[i], host) != 0) put_if_it_fits(&join, address);
     }
-    buf_put_u8(text, '\n');
+    while (replaced.len > 0 && server_parse(text_trim(bytes_cut(&replaced, ',')), &s)) {
+        strcpy(s.port, SERVER_PORT_DEFAULT);
+        put_if_it_fits(&join, server_text(&s, address));
+    }
+    directory_client_of(d, host, address);
+    if (join.len == 0) put_if_it_fits(&join, address);
+    buf_printf(text, "join = %.*s\n", PRINTED(buf_bytes(&join)));
+    buf_fini(&join);
+}
+
+/* A wildcard address does not tell the cluster, or an erasing bundle, which server is meant. */
+static void put_advertised_peer(struct buf *text, const struct deploy_dir *d,
+                                const char *host)
+{
+    char known[SERVER_TEXT_MAX], set[SERVER_TEXT_MAX];
+
+    directory_peer_of(d, host, known);
+    settings_peer(buf_bytes(text), set);
+    if (strcmp(known, set) != 0 &&
+        settings_find(buf_bytes(text), "advertise-peer").len == 0)
+        buf_printf(text, "advertise-peer = %s\n", known);
 }
 
 /* Later layers override earlier ones, and an empty value removes a setting. */
@@ -68,15 +110,19 @@ static void put_layers(struct buf *text, const struct buf *layers, size_t count)
 static int put_settings(struct buf *text, const struct deploy_dir *d, const char *host,
                         bool joins)
 {
-    enum { DEFAULTS, COMMON, OWN, LAYERS };
-    struct buf layers[LAYERS] = { 0 };
+    enum { DEFAULTS, COMMON, OWN, DERIVED, LAYERS };
+    struct buf layers[LAYERS] = { 0 }, replaced = { 0 };
     int status = read_settings(d, DIRECTORY_COMMON, "", &layers[COMMON]);
 
     if (status == CLI_OK) status = read_settings(d, host, ".conf", &layers[OWN]);
     host_put_defaults(&layers[DEFAULTS], host);
+    put_replaced(&replaced, d, host);
+    buf_printf(&layers[DERIVED], "replaces = %.*s\n", PRINTED(buf_bytes(&replaced)));
     if (joins || settings_find(buf_bytes(&layers[OWN]), "members").len == 0)
-        put_join(&layers[DEFAULTS], d, host);
+        put_join(&layers[DEFAULTS], d, host, buf_bytes(&replaced));
     put_layers(text, layers, LAYERS);
+    put_advertised_peer(text, d, host);
+    buf_fini(&replaced);
     for (size_t i = 0; i < LAYERS; i++) buf_fini(&layers[i]);
     return status;
 }
@@ -271,5 +317,25 @@ int bundle_write_eraser(const struct deploy_dir *d, const char *host)
         status = file_store(d->o, path_of(d->path, host, ".bundle").text, buf_bytes(&text));
     tls_wipe(&all);
     buf_fini(&text);
+    return status;
+}
+
+int bundle_update_eraser(const struct deploy_dir *d, const char *host)
+{
+    const struct file_path path = path_of(d->path, host, ".bundle");
+    struct buf old = { 0 }, text = { 0 };
+    int status = text_file_read(d->o, path.text, &old);
+
+    for (struct bytes rest = buf_bytes(&old); rest.len > 0;) {
+        const struct bytes line = text_line(&rest);
+
+        if (bytes_begin_with(line, BYTES_LIT("join =")))
+            put_join(&text, d, host, BYTES_LIT(""));
+        else buf_printf(&text, "%.*s\n", PRINTED(line));
+    }
+    if (status == CLI_OK && settings_find(buf_bytes(&old), "erase").len > 0)
+        status = file_store(d->o, path.text, buf_bytes(&text));
+    tls_wipe(&old);
+    tls_wipe(&text);
     return status;
 }

@@ -15,5 +15,7 @@ struct bundle_extras {
 /* Writes all bundles, or none if a setting is invalid. `extras` may be NULL. */
 int bundle_write_all(const struct deploy_dir *d, const struct bundle_extras *extras);
 int bundle_write_eraser(const struct deploy_dir *d, const char *host);
+/* If the host's bundle erases it, makes that bundle ask the current hosts for the confirmation. */
+int bundle_update_eraser(const struct deploy_dir *d, const char *host);
 
 #endif

@@ -19,7 +19,7 @@
 #include "core/tls/cert_generate.h"
 
 /* After the initial hosts have changed, a host without data must never create a cluster. */
-#define FOUNDING_KEYS MEMBERSHIP_KEYS " administrator"
+#define FOUNDING_KEYS "id members bootstrap administrator"
 
 static struct deploy_dir dir;
 
@@ -31,6 +31,25 @@ static int open_directory(const struct options *o)
         if (status != CLI_OK) return status;
     }
     return directory_open(&dir, o, o->words[0]);
+}
+
+static bool has_added_hosts(void)
+{
+    struct buf members = { 0 };
+    size_t initial = 0;
+
+    for (size_t i = 0; i < dir.count; i++)
+        initial += directory_put_setting(&members, &dir, dir.hosts[i], "members");
+    buf_fini(&members);
+    return initial > 0 && initial < dir.count;
+}
+
+static int write_bundles(void)
+{
+    const int status =
+        has_added_hosts() ? directory_drop_settings(&dir, FOUNDING_KEYS) : CLI_OK;
+
+    return status == CLI_OK ? bundle_write_all(&dir, NULL) : status;
 }
 
 /* Lists `first`, unless it is NULL, before the other hosts. */
@@ -84,7 +103,7 @@ int command_deploy_update(const struct options *o)
 {
     int status = open_directory(o);
 
-    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status == CLI_OK) status = write_bundles();
     return status == CLI_OK ? print_all(o, NULL, NULL) : status;
 }
 
@@ -93,7 +112,7 @@ int command_deploy_ca(const struct options *o)
     int status = open_directory(o);
 
     if (status == CLI_OK) status = ca_replace(&dir);
-    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status == CLI_OK) status = write_bundles();
     if (status != CLI_OK) return status;
     return print_all(
         o, NULL,
@@ -125,7 +144,6 @@ static int add_host(const struct options *o, const char *host, struct buf *setti
 
         status = members_readmit(&admin, peer);
     }
-    if (status == CLI_OK) status = directory_drop_settings(&dir, "replaces", peer);
     return status == CLI_OK ? directory_add(&dir, host, buf_bytes(settings)) : status;
 }
 
@@ -142,7 +160,7 @@ int command_deploy_add(const struct options *o)
     int status = open_directory(o);
 
     if (status == CLI_OK) status = add_host(o, o->words[1], &settings);
-    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status == CLI_OK) status = write_bundles();
     buf_fini(&settings);
     return status == CLI_OK ? print_new(o, o->words[1], NULL) : status;
 }
@@ -152,20 +170,31 @@ static int remove_host(const char *given)
     char host[HOST_BYTES_MAX + 1];
 
     snprintf(host, sizeof host, "%s", directory_find(&dir, given));
-    /* A server that is alone refuses `join`. */
-    const int status =
-        dir.count > 2 ? directory_drop_settings(&dir, FOUNDING_KEYS, NULL) : CLI_OK;
+    const int status = directory_drop_settings(&dir, FOUNDING_KEYS " join");
 
     return status == CLI_OK ? directory_remove(&dir, host) : status;
 }
 
+static void put_replaced_by(struct buf *settings, const char *host)
+{
+    struct buf peers = { 0 };
+
+    if (host != NULL && directory_put_setting(&peers, &dir, host, "replaces"))
+        buf_printf(settings, ", %.*s", PRINTED(buf_bytes(&peers)));
+    buf_fini(&peers);
+}
+
+/* The old host may never have been installed, so the new one also removes what that would have. */
 static int replace_host(const struct options *o, const char *old, const char *fresh)
 {
     char peer[SERVER_TEXT_MAX];
     struct buf settings = { 0 };
 
     directory_peer_of(&dir, directory_find(&dir, old), peer);
-    buf_printf(&settings, "replaces = %s\n", peer);
+    buf_printf(&settings, "replaces = %s", peer);
+    put_replaced_by(&settings, directory_find(&dir, old));
+    put_replaced_by(&settings, directory_find(&dir, fresh));
+    buf_put_u8(&settings, '\n');
     const int status = add_host(o, fresh, &settings);
 
     buf_fini(&settings);
@@ -184,10 +213,33 @@ int command_deploy_replace(const struct options *o)
     if (directory_find(&dir, old) != NULL) status = replace_host(o, old, fresh);
     else if (!was_removed(o, old) || directory_find(&dir, fresh) == NULL)
         status = report_unknown(o, old);
-    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status == CLI_OK) status = write_bundles();
     if (status != CLI_OK) return status;
     return print_new(
         o, fresh, "If the old host still exists, install its bundle last, to erase it.\n");
+}
+
+/* If no member has the host's address, the host may be a member under another one. */
+static int remove_member(const struct options *admin, const char *peer, bool is_host)
+{
+    struct buf peers = { 0 };
+    struct found_member m;
+    int status = members_find(admin, peer, &m);
+
+    if (status != CLI_OK) return status;
+    if (m.id != 0) return members_remove(admin, peer);
+    if (!is_host || options_given(admin, FLAG_FORCE)) return CLI_OK;
+    directory_put_peers(&peers, &dir);
+    status = members_find_other(admin, buf_bytes(&peers), &m);
+    buf_fini(&peers);
+    if (status != CLI_OK || m.id == 0) return status;
+    report_note(
+        admin->command,
+        "no member has the address %s, and member %u is not a host of %s; nothing was "
+        "changed. See `tidelock member list`, and correct HOST.conf or remove that "
+        "member. To leave it in the cluster, pass --force",
+        peer, (unsigned) m.id, dir.path);
+    return CLI_CONFLICT;
 }
 
 int command_deploy_remove(const struct options *o)
@@ -201,9 +253,9 @@ int command_deploy_remove(const struct options *o)
 
     if (host == NULL && !was_removed(o, o->words[1])) return report_unknown(o, o->words[1]);
     directory_peer_of(&dir, host != NULL ? host : o->words[1], peer);
-    status = members_remove(&admin, peer);
+    status = remove_member(&admin, peer, host != NULL);
     if (status == CLI_OK && host != NULL) status = remove_host(host);
-    if (status == CLI_OK) status = bundle_write_all(&dir, NULL);
+    if (status == CLI_OK) status = write_bundles();
     if (status != CLI_OK) return status;
     return steps_print(
         o, (struct steps){ &o->words[1], 1, false,
@@ -276,7 +328,7 @@ static int rebuild(const struct options *o, const char *kind, bool sets_hosts)
     int status = sets_hosts ? set_hosts(o) : CLI_OK;
 
     if (status == CLI_OK)
-        status = directory_drop_settings(&dir, FOUNDING_KEYS " replaces", NULL);
+        status = directory_drop_settings(&dir, FOUNDING_KEYS " join replaces");
     if (status != CLI_OK) return status;
     if (dir.count == 0)
         return report_usage(o->command, "%s lists no hosts: name them", dir.path);

@@ -93,31 +93,61 @@ void host_put_defaults(struct buf *text, const char *host)
     put_address_line(text, "advertise-peer", host, PEER_PORT);
 }
 
-static void address_of(const struct deploy_dir *d, const char *host, const char *key,
-                       int port, char out[SERVER_TEXT_MAX])
+/* The bundle of a removed host has the addresses that its file had. */
+static void address_of(const struct deploy_dir *d, const char *host, const char *advertised,
+                       const char *listening, int port, char out[SERVER_TEXT_MAX])
 {
-    struct buf own = { 0 }, usual = { 0 };
+    const struct file_path own = path_of(d->path, host, ".conf");
+    struct buf text = { 0 };
+    struct server s;
 
-    (void) file_read_if_exists(d->o, path_of(d->path, host, ".conf").text, &own);
-    host_put_address(&usual, host, port);
-    const struct bytes set = settings_find(buf_bytes(&own), key);
-    const struct bytes address = set.len > 0 ? set : buf_bytes(&usual);
+    host_put_defaults(&text, host);
+    (void) file_read_if_exists(d->o, path_of(d->path, DIRECTORY_COMMON, "").text, &text);
+    buf_put_u8(&text, '\n');
+    (void) file_read_if_exists(
+        d->o, file_exists(own.text) ? own.text : path_of(d->path, host, ".bundle").text,
+        &text);
+    const bool is_set = settings_address(buf_bytes(&text), advertised, listening, port, &s);
 
-    snprintf(out, SERVER_TEXT_MAX, "%.*s", PRINTED(address));
-    buf_fini(&own);
-    buf_fini(&usual);
+    if (!is_set) snprintf(s.port, sizeof s.port, "%d", port);
+    if (!is_set || is_local_only(s.host)) snprintf(s.host, sizeof s.host, "%s", host);
+    server_text(&s, out);
+    tls_wipe(&text);
 }
 
 void directory_client_of(const struct deploy_dir *d, const char *host,
                          char out[SERVER_TEXT_MAX])
 {
-    address_of(d, host, "advertise", CLIENT_PORT, out);
+    address_of(d, host, "advertise", "client", CLIENT_PORT, out);
 }
 
 void directory_peer_of(const struct deploy_dir *d, const char *host,
                        char out[SERVER_TEXT_MAX])
 {
-    address_of(d, host, "advertise-peer", PEER_PORT, out);
+    address_of(d, host, "advertise-peer", "peer", PEER_PORT, out);
+}
+
+void directory_put_peers(struct buf *peers, const struct deploy_dir *d)
+{
+    char peer[SERVER_TEXT_MAX];
+
+    for (size_t i = 0; i < d->count; i++) {
+        directory_peer_of(d, d->hosts[i], peer);
+        buf_printf(peers, "%s,", peer);
+    }
+}
+
+bool directory_put_setting(struct buf *value, const struct deploy_dir *d, const char *host,
+                           const char *key)
+{
+    struct buf own = { 0 };
+
+    (void) file_read_if_exists(d->o, path_of(d->path, host, ".conf").text, &own);
+    const struct bytes found = settings_find(buf_bytes(&own), key);
+
+    buf_put_bytes_raw(value, found);
+    buf_fini(&own);
+    return found.len > 0;
 }
 
 /* --- the list of hosts --- */
@@ -315,6 +345,18 @@ static int change_access_file(const struct deploy_dir *d, const char *host, bool
     return status;
 }
 
+static int update_eraser(struct deploy_dir *d, const char *host)
+{
+    return bundle_update_eraser(d, host);
+}
+
+static int finish_change(struct deploy_dir *d)
+{
+    const int status = read_hosts(d);
+
+    return status == CLI_OK ? each_file(d, ".bundle", update_eraser) : status;
+}
+
 int directory_add(struct deploy_dir *d, const char *host, struct bytes settings)
 {
     const char *known = directory_find(d, host);
@@ -322,7 +364,7 @@ int directory_add(struct deploy_dir *d, const char *host, struct bytes settings)
 
     if (status == CLI_OK)
         status = change_access_file(d, known != NULL ? known : host, true);
-    return status == CLI_OK ? read_hosts(d) : status;
+    return status == CLI_OK ? finish_change(d) : status;
 }
 
 int directory_remove(struct deploy_dir *d, const char *host)
@@ -333,11 +375,10 @@ int directory_remove(struct deploy_dir *d, const char *host)
     if (status == CLI_OK) status = change_access_file(d, host, false);
     if (status == CLI_OK && (unlink(path.text) != 0 || !os_sync_folder(d->path)))
         status = file_fail(d->o, "delete", path.text);
-    return status == CLI_OK ? read_hosts(d) : status;
+    return status == CLI_OK ? finish_change(d) : status;
 }
 
-static int drop_settings(const struct options *o, const char *path, const char *keys,
-                         const char *value)
+static int drop_settings(const struct options *o, const char *path, const char *keys)
 {
     struct buf old = { 0 }, text = { 0 };
     struct setting s;
@@ -346,8 +387,7 @@ static int drop_settings(const struct options *o, const char *path, const char *
     for (struct bytes rest = buf_bytes(&old); rest.len > 0;) {
         const struct bytes line = text_line(&rest);
 
-        if (setting_read(line, &s) != NULL || !word_is_among(s.key, keys) ||
-            (value != NULL && !bytes_equal(s.value, bytes_str(value))))
+        if (setting_read(line, &s) != NULL || !word_is_among(s.key, keys))
             buf_printf(&text, "%.*s\n", PRINTED(line));
     }
     if (status == CLI_OK) status = file_store(o, path, buf_bytes(&text));
@@ -356,12 +396,11 @@ static int drop_settings(const struct options *o, const char *path, const char *
     return status;
 }
 
-int directory_drop_settings(const struct deploy_dir *d, const char *keys, const char *value)
+int directory_drop_settings(const struct deploy_dir *d, const char *keys)
 {
     int status = CLI_OK;
 
     for (size_t i = 0; i < d->count && status == CLI_OK; i++)
-        status =
-            drop_settings(d->o, path_of(d->path, d->hosts[i], ".conf").text, keys, value);
+        status = drop_settings(d->o, path_of(d->path, d->hosts[i], ".conf").text, keys);
     return status;
 }

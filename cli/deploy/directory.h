@@ -14,14 +14,13 @@
 #define CLI_DEPLOY_DIRECTORY_H
 
 #include "cli/deploy/files.h"
-#include "core/client/protocol/servers.h"
+#include "cli/deploy/settings.h"
 
 #define DIRECTORY_COMMON  "cluster.conf"
 #define DIRECTORY_RETIRED "retired-cas.pem"
 #define HOST_CONF_HEADING "# Settings of this host only. They override cluster.conf.\n"
 
 enum { HOST_BYTES_MAX = 200, DIRECTORY_HOSTS_MAX = 64 };
-enum { CLIENT_PORT = 7400, PEER_PORT = 7401, ADMIN_PORT = 7402 };
 
 struct deploy_dir {
     const struct options *o;
@@ -39,14 +38,17 @@ const char *directory_find(const struct deploy_dir *d, const char *host);
 int directory_add(struct deploy_dir *d, const char *host, struct bytes settings);
 /* Removes the host, and replaces its bundle with one that erases it. */
 int directory_remove(struct deploy_dir *d, const char *host);
-/* Deletes settings from the files of all hosts: those with one of `keys`, and, unless it is NULL,
- * with the value `value`. */
-int directory_drop_settings(const struct deploy_dir *d, const char *keys,
-                            const char *value);
+/* Deletes the settings with one of `keys` from the files of all hosts. */
+int directory_drop_settings(const struct deploy_dir *d, const char *keys);
+/* Appends the value that the host's own file has for `key`. Returns false if it has none. */
+bool directory_put_setting(struct buf *value, const struct deploy_dir *d, const char *host,
+                           const char *key);
+/* Appends the peer addresses of all hosts, each followed by a comma. */
+void directory_put_peers(struct buf *peers, const struct deploy_dir *d);
 
 int host_name_check(const struct options *o, const char *host);
 void host_put_address(struct buf *text, const char *host, int port);
-/* The addresses that a host's server advertises. */
+/* The addresses that a host's server advertises, or did before it was removed. */
 void directory_client_of(const struct deploy_dir *d, const char *host,
                          char out[SERVER_TEXT_MAX]);
 void directory_peer_of(const struct deploy_dir *d, const char *host,

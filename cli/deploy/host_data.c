@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/auth/text_file.h"
 #include "cli/backup/choice.h"
 #include "cli/common/report.h"
 #include "cli/deploy/settings.h"
-#include "core/archive/directory.h"
 #include "core/base/text.h"
 
 #define RECORD         HOST_ETC "/rebuilt"
@@ -54,7 +54,8 @@ static int expect_cluster(const struct host *h, const char *addresses, bool wait
             h->o.command,
             "this server cannot join, because no host with a leader accepts it. After a "
             "TLS error, check that the bundle is from the current CA. If all hosts were "
-            "lost, run `tidelock deploy restore`.%.*s",
+            "lost, run `tidelock deploy restore`. If the cluster was never created, "
+            "begin again with `tidelock deploy new` and all its hosts.%.*s",
             PRINTED(why));
     }
     buf_fini(&why);
@@ -96,6 +97,36 @@ static int expect_first_start(const struct host *h)
                 "deploy restore`. To begin without data, pass --force",
                 h->bundle.cluster);
     return CLI_CONFLICT;
+}
+
+static void put_settings(struct buf *text, struct bytes config, bool of_membership)
+{
+    for (struct settings each = settings_of(config); settings_next(&each);) {
+        if (word_is_among(each.at.key, MEMBERSHIP_KEYS) == of_membership)
+            buf_printf(text, "%.*s\n", PRINTED(each.line));
+    }
+}
+
+int host_data_keep_founding(struct host *h)
+{
+    struct host_bundle *b = &h->bundle;
+    struct buf installed = { 0 }, config = { 0 };
+    struct probe p;
+
+    if (b->join[0] == '\0' || b->rebuild[0] != '\0' || !host_has_data(h) ||
+        (host_probe(h, &p) && p.members_count > 1))
+        return CLI_OK;
+    const int status = file_read_if_exists(&h->o, HOST_CONFIG, &installed);
+    const struct bytes members = settings_find(buf_bytes(&installed), "members");
+
+    if (members.len > 0 && memchr(members.ptr, ',', members.len) == NULL) {
+        put_settings(&config, buf_bytes(&b->config), false);
+        put_settings(&config, buf_bytes(&installed), true);
+        buf_fini(&b->config);
+        b->config = config;
+    }
+    buf_fini(&installed);
+    return status;
 }
 
 /* --- rebuilding --- */
@@ -146,19 +177,6 @@ static struct replay_ask target_of(const struct words *w)
     return target;
 }
 
-/* The other site has no later changes than the backup, so nothing can be gained by waiting. */
-static bool is_newer_than_archive(const struct backup_choice *c)
-{
-    struct buf files = { 0 };
-    const bool is_newer =
-        offsite_is_set(&c->offsite) && c->entry.state == CATALOG_BACKUP &&
-        archived_list(c->offsite.archive, &c->entry.founding, &files) == 0 &&
-        files.len == 0;
-
-    buf_fini(&files);
-    return is_newer;
-}
-
 /* A restored server is the first member of its cluster. At its start, it then ignores `join`. */
 static int write_restore_config(const struct host *h)
 {
@@ -191,7 +209,6 @@ static int restore(const struct host *h)
 
     add_word(&w, "--from");
     add_word(&w, c.path);
-    if (is_newer_than_archive(&c)) add_word(&w, "--accept-loss");
     offsite_fini(&c.offsite);
     if (status == CLI_OK && access(c.path, R_OK) != 0)
         status = file_fail(&h->o, "read", c.path);
@@ -240,32 +257,17 @@ static int carry_out(const struct host *h, const char *config)
     return strcmp(b->rebuild, "recover") == 0 ? recover(h, config) : restore(h);
 }
 
-/* Each `deploy restore` has a new ID. If only that differs and the cluster is running, the operator
- * has repeated the whole procedure. */
+/* Each `deploy restore` has a new ID, so only its own bundle counts as a repetition. */
 static int rebuild(const struct host *h, const char *config)
 {
-    const struct host_bundle *b = &h->bundle;
-    struct buf record = { 0 }, request = { 0 };
+    const struct bytes id = bytes_str(h->bundle.rebuild_id);
     struct probe local;
-    int status = file_read_if_exists(&h->o, RECORD, &record);
 
-    buf_printf(&request, "%s on %s from %s with %s\n", b->rebuild, b->rebuild_on,
-               b->rebuild_from, b->rebuild_flags);
-    const bool is_alike = bytes_begin_with(buf_bytes(&record), buf_bytes(&request));
+    if (text_file_has(RECORD, id) && host_has_data(h)) return CLI_OK;
+    if (host_probe(h, &local) && local.leader != 0) return refuse_running(h);
+    const int status = carry_out(h, config);
 
-    buf_printf(&request, "%s\n", b->rebuild_id);
-    const bool is_done =
-        bytes_equal(buf_bytes(&record), buf_bytes(&request)) && host_has_data(h);
-
-    if (status == CLI_OK && !is_done) {
-        if (!host_probe(h, &local) || local.leader == 0) status = carry_out(h, config);
-        else if (!is_alike) status = refuse_running(h);
-        else report_note(h->o.command, "this host was already rebuilt, and keeps its data");
-    }
-    if (status == CLI_OK) status = file_store(&h->o, RECORD, buf_bytes(&request));
-    buf_fini(&record);
-    buf_fini(&request);
-    return status;
+    return status == CLI_OK ? file_store(&h->o, RECORD, id) : status;
 }
 
 int host_data_prepare(const struct host *h, const char *config)

@@ -12,4 +12,8 @@
 /* `config` is the path of the new configuration. All other files must be installed. */
 int host_data_prepare(const struct host *h, const char *config);
 
+/* A server that has always been alone refuses `join`. Unless it is known to have other members, this
+ * gives the bundle the MEMBERSHIP_KEYS of the installed configuration. */
+int host_data_keep_founding(struct host *h);
+
 #endif

@@ -21,6 +21,7 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/report.h"
 #include "cli/deploy/first_admin.h"
+#include "cli/deploy/host_data.h"
 #include "cli/deploy/host_files.h"
 #include "cli/deploy/members.h"
 #include "cli/deploy/program.h"
@@ -278,8 +279,7 @@ static int await_vote(const struct host *h)
     struct found_member m;
     int status;
 
-    while ((status = members_find(&h->o, host_bundle_peer(&h->bundle), &m)) == CLI_OK &&
-           m.is_joining) {
+    while ((status = members_find(&h->o, h->bundle.peer, &m)) == CLI_OK && m.is_joining) {
         if (host_may_wait(h)) continue;
         report_note(h->o.command,
                     "the server is still copying the data; repeat this command");
@@ -337,14 +337,28 @@ static int create_administrator(const struct host *h)
                         &nothing);
 }
 
+static int remove_replaced(const struct host *h)
+{
+    char peer[SERVER_TEXT_MAX];
+    int status = CLI_OK;
+
+    for (struct bytes rest = bytes_str(h->bundle.replaces);
+         rest.len > 0 && status == CLI_OK;) {
+        const struct bytes next = text_trim(bytes_cut(&rest, ','));
+
+        snprintf(peer, sizeof peer, "%.*s", PRINTED(next));
+        status = members_remove(&h->o, peer);
+    }
+    return status;
+}
+
 static int complete_cluster(const struct host *h)
 {
     const struct host_bundle *b = &h->bundle;
     int status = b->administrator[0] != '\0' ? create_administrator(h) : CLI_OK;
 
     if (status == CLI_OK) status = await_vote(h);
-    if (status == CLI_OK && b->replaces[0] != '\0')
-        status = members_remove(&h->o, b->replaces);
+    if (status == CLI_OK) status = remove_replaced(h);
     return status == CLI_OK ? take_backup(h) : status;
 }
 
@@ -409,6 +423,7 @@ static int install(struct host *h)
 {
     int status = lock_host(&h->o);
 
+    if (status == CLI_OK) status = host_data_keep_founding(h);
     if (status == CLI_OK) status = host_files_install(h);
     if (status == CLI_OK) status = enable_units(h);
     if (status != CLI_OK) return status;

@@ -1,17 +1,18 @@
 #include "cli/deploy/members.h"
 
 #include <stdio.h>
-#include <strings.h>
 
 #include "cli/commands.h"
 #include "cli/common/ask.h"
 #include "cli/common/fields.h"
 #include "cli/common/report.h"
+#include "cli/deploy/settings.h"
 #include "core/base/errors.h"
 #include "core/base/removed_members.h"
 
 struct search {
-    const char *peer;
+    struct bytes peers;
+    bool is_among;
     struct found_member *found;
 };
 
@@ -22,24 +23,34 @@ static void on_list(void *ctx, const msgpack_object *result)
 
     for (struct items each = field_items(result, "members"); items_next(&each);) {
         field_copy(peer, sizeof peer, each.item, "peer");
-        if (strcasecmp(peer, s->peer) != 0) continue;
+        if (item_is_among(bytes_str(peer), s->peers) != s->is_among) continue;
         s->found->id = (uint32_t) field_uint(each.item, "id");
         s->found->is_joining =
             bytes_equal(field_bytes(each.item, "kind"), BYTES_LIT("joining"));
     }
 }
 
-int members_find(const struct options *o, const char *peer, struct found_member *m)
+static int search(const struct options *o, struct search s)
 {
     struct buf nothing = { 0 };
     struct ask a;
 
-    *m = (struct found_member){ 0 };
+    *s.found = (struct found_member){ 0 };
     ask_init(&a, o, METHOD_MEMBER_LIST, false);
-    const int status = ask_run(&a, on_list, &(struct search){ peer, m }, &nothing);
+    const int status = ask_run(&a, on_list, &s, &nothing);
 
     ask_fini(&a);
     return status;
+}
+
+int members_find(const struct options *o, const char *peer, struct found_member *m)
+{
+    return search(o, (struct search){ bytes_str(peer), true, m });
+}
+
+int members_find_other(const struct options *o, struct bytes peers, struct found_member *m)
+{
+    return search(o, (struct search){ peers, false, m });
 }
 
 int members_remove(const struct options *o, const char *peer)

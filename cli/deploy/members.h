@@ -11,6 +11,8 @@ struct found_member {
 
 /* These print any error, and return the exit status. */
 int members_find(const struct options *o, const char *peer, struct found_member *m);
+/* Finds a member whose address is not among `peers`, which are separated by commas. */
+int members_find_other(const struct options *o, struct bytes peers, struct found_member *m);
 /* Like `tidelock member remove`. Succeeds if no member has the address. */
 int members_remove(const struct options *o, const char *peer);
 /* Lets a server join from an address that was removed. */

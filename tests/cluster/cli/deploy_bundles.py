@@ -121,6 +121,8 @@ def an_invalid_setting_changes_no_bundle():
     good = read("prod/db5.conf")
     for line, part in (("upload = cat", "set all of"), ("backup-every = 7m", "must divide"),
                        ("backup-keep = x", "backup-keep"), ("names = a b", "not a DNS name"),
+                       ("backups = /var/lib//tidelock/./b", "must not contain each other"),
+                       ("archive = /var/lib/", "must not contain each other"),
                        ("oops", "db5.conf, line")):
         append("db5.conf", line + "\n")
         append("db4.conf", "# a comment\n")
@@ -172,6 +174,57 @@ def a_directory_without_host_files_keeps_the_edits_of_its_bundles():
         os.remove("prod/%s.conf" % host)
         os.remove("prod/%s.bundle" % host)
     same(len(answers("deploy", "update", "prod")["bundles"]), 3, "the hosts of admin.access")
+
+
+def begin_again(*hosts):
+    shutil.rmtree("prod")
+    same(cli("deploy", "new", "prod", *hosts)[0], OK, "a new directory")
+
+
+@rule
+def after_a_host_is_added_no_bundle_can_create_a_cluster():
+    for hosts in ("a", "abc"):
+        begin_again(*hosts)
+        same(setting("a", "bootstrap"), "auto", "a new cluster")
+        answers("deploy", "add", "prod", "d")
+        for host in hosts:
+            same([setting(host, key) for key in ("id", "members", "bootstrap")], [""] * 3, host)
+            assert "d:7400" in setting(host, "join")
+
+
+@rule
+def a_replacement_inherits_what_the_replaced_host_had_to_remove():
+    begin_again(*"abc")
+    for old, new in ("ad", "de"):
+        answers("deploy", "replace", "prod", old, new)
+    same(setting("e", "replaces"), "d:7401, a:7401", "after two replacements")
+    same(setting("a", "join"), "b:7400, c:7400, e:7400", "who confirms the first removal")
+    with open("prod/a.conf", "w", encoding="utf-8"):  # like `deploy add`, which needs a server
+        answers("deploy", "update", "prod")
+    same(setting("e", "replaces"), "d:7401", "after a host has returned")
+
+
+@rule
+def a_replacement_can_join_through_the_host_that_it_replaces():
+    begin_again("a")
+    answers("deploy", "replace", "prod", "a", "b")
+    same([setting("b", "join"), setting("a", "join")], ["a:7400", "b:7400"], "join")
+
+
+@rule
+def a_host_is_known_by_the_addresses_in_its_settings():
+    for lines, peer in (("peer = 10.1.0.1:7501", "10.1.0.1:7501"),
+                        ("peer = 10.1.0.1", "10.1.0.1:7401"),
+                        ("peer = 0.0.0.0:7501", "10.0.0.1:7501"),
+                        ("peer = 10.1.0.1\nadvertise-peer = [fd00::1]", "[fd00::1]:7401")):
+        begin_again("10.0.0.1", "10.0.0.2")
+        append("10.0.0.1.conf", lines + "\n")
+        append("10.0.0.2.conf", "client = 0.0.0.0:7500, unix:/run/tidelock/client.sock\n")
+        answers("deploy", "replace", "prod", "10.0.0.1", "c")
+        same(setting("c", "replaces"), peer, lines)
+        assert "0.0.0.0" not in (setting("10.0.0.1", "advertise-peer") or
+                                 setting("10.0.0.1", "peer"))
+        same(setting("10.0.0.1", "join"), "10.0.0.2:7500, c:7400", "join")
 
 
 run()

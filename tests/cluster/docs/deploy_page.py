@@ -225,6 +225,24 @@ def a_lost_host_is_rebuilt_from_its_bundle():
 
 
 @rule
+def an_upload_that_cannot_be_repeated_does_not_block_later_ones():
+    """The storage refuses overwrites, and reports a failure after it has stored half a backup."""
+    def newest():
+        return own.do("ls /archive/offsite/*.backup.age | tail -1").strip()
+
+    def run_job(rclone):
+        machines.write(hosts[3].root + "/usr/bin/rclone", rclone, 0o755)
+        time.sleep(1)  # backups are named by the second
+        return hosts[3].run("systemctl start tidelock-backup")[0]
+    keeping = RCLONE.replace('rm -f "$name"', 'test ! -e "$name"')
+    assert run_job(keeping.replace('cat >"$name"', 'head -c 9 >"$name"; false')) != 0
+    truncated = newest()
+    same((run_job(keeping), newest() > truncated), (0, True), "the next job")
+    same(run_job(RCLONE), 0, "a job that can overwrite")
+    assert int(own.do("stat -c %s " + truncated)) > 9
+
+
+@rule
 def a_host_is_added_and_uploads_its_backups():
     before = len(os.listdir(site.folder + "/archive/offsite"))
     hosts[4] = new_host(4)
@@ -264,6 +282,23 @@ def a_healthy_server_is_not_removed_while_another_is_down():
 
 
 @rule
+def a_member_with_another_address_is_not_reported_as_removed():
+    own.do("cp -r prod edited; echo 'peer = 10.0.0.4:7501' >>edited/10.0.0.4.conf")
+    fails(own, "tidelock deploy remove edited 10.0.0.4", CONFLICT, "is not a host of edited")
+    own.do("tidelock deploy remove edited 10.0.0.4 --force")
+
+
+@rule
+def a_bundle_erases_only_the_server_that_it_names():
+    own.do("sed /^host/d edited/10.0.0.4.bundle >peer\n"
+           "sed 's/10.0.0.4:7501/10.0.0.1/; s,^data.*,data = /srv/data,' peer >data")
+    for bundle in ("peer", "data"):
+        fails(*operator.remote("ssh root@10.0.0.1 tidelock deploy install - --force <" + bundle),
+              CONFLICT, "does not describe that server")
+    hosts[1].do("tidelock get /apps/web/colour")
+
+
+@rule
 def a_removed_host_is_erased_and_can_be_added_again():
     remove, erase = blocks("membership.md", "Remove a server")[0].splitlines()
     operator.type([remove, remove, erase, erase, "cp prod/10.0.0.4.bundle eraser"])
@@ -272,7 +307,15 @@ def a_removed_host_is_erased_and_can_be_added_again():
     operator.type(blocks("membership.md", "Add a server")[0])
     fails(*operator.remote(erase.replace("prod/10.0.0.4.bundle", "eraser")), CONFLICT,
           "still a member")
-    type_line(remove)
+
+
+@rule
+def erasing_a_host_enters_no_mount():
+    hosts[4].do("mkdir -p /srv/kept /var/lib/tidelock/a/b; touch /srv/kept/file\n"
+                "for m in /a/b -backup; do mount --bind /srv/kept /var/lib/tidelock$m; done")
+    operator.type(blocks("membership.md", "Remove a server")[0])
+    same(hosts[4].do("ls /srv/kept /var/lib/tidelock").split(),
+         ["/srv/kept:", "file", "/var/lib/tidelock:", "a"], "the files")
     hosts.pop(4).destroy()
 
 
@@ -304,20 +347,29 @@ def no_empty_cluster_is_created_beside_its_backups():
 
 
 @rule
+def a_restore_without_the_archive_needs_the_flag():
+    own.do("mv /archive/offsite/*.archive.age /archive")
+    steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
+    operator.type(steps[:2])
+    fails(*operator.remote(steps[2]), 1, "pass --accept-loss")
+    own.do("mv /archive/*.archive.age /archive/offsite")
+
+
+@rule
 def all_hosts_are_restored_from_the_uploads_in_six_commands():
     steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
     assert len(steps) <= 6, steps
     operator.type(steps)
     same(own.do("tidelock get /apps/web/colour --access web.access").strip(), "archived", "data")
     own.do(ADMIN + "tidelock set /apps/web/colour later")
-    operator.type(steps)
+    operator.type(steps[1:])
     same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "after a repetition")
 
 
 @rule
 def a_running_cluster_is_not_restored():
-    own.do("tidelock deploy restore prod --to-time " + facts["time"])
-    for line in UPDATE[1:3]:
+    own.do("tidelock deploy restore prod")  # with the flags of the last restore
+    for line in UPDATE[1:3] * 2:
         fails(*operator.remote(line), CONFLICT, "a cluster that is running")
 
 
@@ -358,6 +410,25 @@ def a_shared_directory_is_not_taken_from_another_uid():
            % INSTALLER.split("/")[0])
     fails(hosts[4], INSTALLER + " 10.0.0.4.bundle", CONFLICT, "need the same UID")
     same(hosts[4].do("stat -c %u /backup/backups"), "740\n", "the owner")
+
+
+@rule
+def a_single_host_restarts_while_its_replacement_is_missing_and_is_then_replaced():
+    install = UPDATE[1].replace("prod/", "one/")
+    for number in list(hosts):
+        hosts.pop(number).destroy()
+    own.do("tidelock deploy new one 10.0.0.1")
+    for number in 1, 3:
+        hosts[number] = Machine(site, number)
+    operator.type(line.replace("prod/", "one/") for line in (COPY[0], INSTALL[0]))
+    own.do("tidelock deploy add one 10.0.0.2; echo 'zone = a' >>one/cluster.conf\n"
+           "tidelock deploy remove one 10.0.0.2")
+    type_line(install)
+    own.do("tidelock deploy replace one 10.0.0.1 10.0.0.2\n"
+           "tidelock deploy replace one 10.0.0.2 10.0.0.3")
+    operator.type([COPY[2].replace("prod/", "one/"), INSTALL[2] + " --force", install])
+    same(re.findall(r"10\.0\.0\.\d(?=:7401)", hosts[3].do("tidelock member list")), ["10.0.0.3"],
+         "the members")
 
 
 def show_logs():
