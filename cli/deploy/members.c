@@ -10,7 +10,7 @@
 #include "core/base/errors.h"
 #include "core/base/removed_members.h"
 
-struct search {
+struct member_search {
     struct bytes peers;
     bool is_among;
     struct found_member *found;
@@ -18,7 +18,7 @@ struct search {
 
 static void on_list(void *ctx, const msgpack_object *result)
 {
-    const struct search *s = ctx;
+    const struct member_search *s = ctx;
     char peer[SERVER_TEXT_MAX];
 
     for (struct items each = field_items(result, "members"); items_next(&each);) {
@@ -30,7 +30,7 @@ static void on_list(void *ctx, const msgpack_object *result)
     }
 }
 
-static int search(const struct options *o, struct search s)
+static int search(const struct options *o, struct member_search s)
 {
     struct buf nothing = { 0 };
     struct ask a;
@@ -45,12 +45,12 @@ static int search(const struct options *o, struct search s)
 
 int members_find(const struct options *o, const char *peer, struct found_member *m)
 {
-    return search(o, (struct search){ bytes_str(peer), true, m });
+    return search(o, (struct member_search){ bytes_str(peer), true, m });
 }
 
 int members_find_other(const struct options *o, struct bytes peers, struct found_member *m)
 {
-    return search(o, (struct search){ peers, false, m });
+    return search(o, (struct member_search){ peers, false, m });
 }
 
 int members_remove(const struct options *o, const char *peer)
