@@ -13,13 +13,17 @@ struct ranked_lock {
     struct known_lock *lock;
     struct buf calls; /* of struct parked_call * */
     uint64_t waited_ms;
-    bool is_hidden, is_omitted, has_session;
+    uint64_t position; /* orders hidden locks, whose paths must not */
+    bool is_hidden, has_session;
 };
 
 struct lock_report {
     struct resolver *r;
     const struct lock_query *query;
-    struct buf entries;
+    struct buf awaited; /* of struct ranked_lock; they own their calls */
+    struct buf best;    /* likewise, but they borrow them; at most twice the limit */
+    bool is_cut;        /* `best` begins with `limit` locks in their order */
+    uint64_t count;     /* of matching locks */
     uint64_t work, until_us;
 };
 
@@ -34,21 +38,31 @@ static bool monitors(const struct lock_query *q)
     return q->viewer == NULL || q->viewer->monitors;
 }
 
-/* A user who monitors may ask about any one path, but learns no others. */
-static struct ranked_lock *entry_of(struct lock_report *p, struct known_lock *l)
+static struct ranked_lock *ranked(const struct buf *all)
+{
+    return (void *) all->ptr;
+}
+
+static size_t ranked_count(const struct buf *all)
+{
+    return all->len / sizeof(struct ranked_lock);
+}
+
+static struct ranked_lock without_waiters(struct known_lock *l)
+{
+    return (struct ranked_lock){ .lock = l, .waited_ms = l->stats.wait_ms };
+}
+
+static struct ranked_lock *awaited_of(struct lock_report *p, struct known_lock *l)
 {
     if (l->visit != p->r->locks->visits) {
-        const bool sees = viewer_sees_lock(p->r, p->query->viewer, l->path);
-        const struct ranked_lock e = { .lock = l,
-                                 .waited_ms = l->stats.wait_ms,
-                                 .is_hidden = !sees && !bytes_equal(l->path, p->query->path),
-                                 .is_omitted = !sees && !monitors(p->query) };
+        const struct ranked_lock e = without_waiters(l);
 
         l->visit = p->r->locks->visits;
-        l->slot = p->entries.len / sizeof e;
-        buf_put(&p->entries, &e, sizeof e);
+        l->slot = ranked_count(&p->awaited);
+        buf_put(&p->awaited, &e, sizeof e);
     }
-    return (struct ranked_lock *) (void *) p->entries.ptr + l->slot;
+    return ranked(&p->awaited) + l->slot;
 }
 
 static void add_waiter(struct lock_report *p, const struct parked_call *c)
@@ -57,14 +71,15 @@ static void add_waiter(struct lock_report *p, const struct parked_call *c)
     struct buf paths = { 0 };
 
     wait_put_locks(p->r, c, &q, &paths);
-    for (struct reader each = reader_of(buf_bytes(&paths)); reader_left(&each) > 0; p->work++) {
+    for (struct reader each = reader_of(buf_bytes(&paths)); reader_left(&each) > 0;
+         p->work++) {
         const struct bytes path = read_bytes(&each, SIZE_MAX);
 
         if (!path_matches(p->query, path)) continue;
         struct known_lock *l = lock_make(p->r, path);
 
         if (l->function_len == 0) lock_set_function(l, q.recipe, q.function);
-        struct ranked_lock *e = entry_of(p, l);
+        struct ranked_lock *e = awaited_of(p, l);
 
         buf_put(&e->calls, &c, sizeof c);
         e->waited_ms += wait_age_ms(p->r, c);
@@ -86,15 +101,70 @@ static void add_waiters(struct lock_report *p)
     }
 }
 
+static int descending(uint64_t a, uint64_t b)
+{
+    return (a < b) - (a > b);
+}
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct ranked_lock *x = a, *y = b;
+    int order = descending(x->waited_ms, y->waited_ms);
+
+    if (order == 0) order = descending(x->calls.len, y->calls.len);
+    if (order == 0) order = descending(x->lock->grant_count > 0, y->lock->grant_count > 0);
+    if (order == 0)
+        order = descending(x->lock->stats.acquisitions, y->lock->stats.acquisitions);
+    if (order == 0) order = descending(y->is_hidden, x->is_hidden);
+    if (order != 0) return order;
+    return x->is_hidden ? descending(y->position, x->position)
+                        : bytes_cmp(x->lock->path, y->lock->path);
+}
+
+static void keep_best(struct lock_report *p)
+{
+    const size_t count = ranked_count(&p->best);
+
+    if (count > 0) qsort(p->best.ptr, count, sizeof(struct ranked_lock), by_rank);
+    p->is_cut = count > p->query->limit;
+    if (p->is_cut) p->best.len = p->query->limit * sizeof(struct ranked_lock);
+}
+
+static bool may_be_listed(const struct lock_report *p, const struct ranked_lock *e)
+{
+    const size_t limit = p->query->limit;
+
+    return limit > 0 && (!p->is_cut || by_rank(e, ranked(&p->best) + limit - 1) < 0);
+}
+
+static bool is_held_by(const struct known_lock *l, uint64_t session)
+{
+    LIST_EACH(at, &l->grants)
+    {
+        if (CONTAINER_OF(at, struct known_grant, by_lock)->session == session) return true;
+    }
+    return false;
+}
+
+/* A user who monitors may ask about any one path, but learns no others. Hiding only lowers a lock's
+ * rank, so that user's permissions are checked only for a lock that could be listed. */
 static void add_lock(struct lock_report *p, struct known_lock *l)
 {
-    p->work++;
-    if (!path_matches(p->query, l->path)) return;
-    struct ranked_lock *e = entry_of(p, l);
+    const struct lock_query *q = p->query;
+    struct ranked_lock e =
+        l->visit == p->r->locks->visits ? ranked(&p->awaited)[l->slot] : without_waiters(l);
 
-    if (p->query->session == 0) return;
-    LIST_EACH(at, &l->grants)
-    e->has_session |= CONTAINER_OF(at, struct known_grant, by_lock)->session == p->query->session;
+    e.position = p->work++;
+    if (!path_matches(q, l->path) ||
+        (q->session != 0 && !e.has_session && !is_held_by(l, q->session)))
+        return;
+    if (!monitors(q) && !viewer_sees_lock(p->r, q->viewer, l->path)) return;
+    p->count++;
+    if (!may_be_listed(p, &e)) return;
+    e.is_hidden = monitors(q) && !bytes_equal(l->path, q->path) &&
+                  !viewer_sees_lock(p->r, q->viewer, l->path);
+    buf_put(&p->best, &e, sizeof e);
+    if (ranked_count(&p->best) / 2 >= q->limit) keep_best(p);
 }
 
 static void add_locks(struct lock_report *p, struct list *all)
@@ -102,7 +172,8 @@ static void add_locks(struct lock_report *p, struct list *all)
     LIST_EACH(at, all) add_lock(p, CONTAINER_OF(at, struct known_lock, by_use));
 }
 
-static bool find_below(struct resolver *r, struct bytes lock, struct bytes suffix, struct node *n)
+static bool find_below(struct resolver *r, struct bytes lock, struct bytes suffix,
+                       struct node *n)
 {
     struct buf path = { 0 };
 
@@ -120,7 +191,8 @@ static const struct holder_layout *find_delay(struct resolver *r, struct bytes l
     struct node n;
 
     for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
-        if (!l->is_directory && find_below(r, lock, l->suffix, &n) && n.life == NODE_TTL) return l;
+        if (!l->is_directory && find_below(r, lock, l->suffix, &n) && n.life == NODE_TTL)
+            return l;
     }
     return NULL;
 }
@@ -130,10 +202,13 @@ static void gather(struct lock_report *p)
     struct resolver *r = p->r;
     const struct bytes path = p->query->path;
 
-    if (path.len > 0 && (!r->locks->is_loaded || r->locks->has_overflowed)) locks_load_one(r, path);
-    const struct holder_layout *delayed = path.len > 0 && lock_find(r, path) == NULL ? find_delay(r, path) : NULL;
+    if (path.len > 0 && (!r->locks->is_loaded || r->locks->has_overflowed))
+        locks_load_one(r, path);
+    const struct holder_layout *delayed =
+        path.len > 0 && lock_find(r, path) == NULL ? find_delay(r, path) : NULL;
 
-    if (delayed != NULL) lock_set_function(lock_make(r, path), bytes_str(delayed->recipe), BYTES_LIT(""));
+    if (delayed != NULL)
+        lock_set_function(lock_make(r, path), bytes_str(delayed->recipe), BYTES_LIT(""));
     r->locks->visits++;
     add_waiters(p);
     if (path.len > 0 && !p->query->recursive) {
@@ -147,24 +222,6 @@ static void gather(struct lock_report *p)
 
 /* --- rows --- */
 
-static int descending(uint64_t a, uint64_t b)
-{
-    return (a < b) - (a > b);
-}
-
-static int by_rank(const void *a, const void *b)
-{
-    const struct ranked_lock *x = a, *y = b;
-    int order = descending(x->waited_ms, y->waited_ms);
-
-    if (order == 0) order = descending(x->calls.len, y->calls.len);
-    if (order == 0) order = descending(x->lock->grant_count > 0, y->lock->grant_count > 0);
-    if (order == 0) order = descending(x->lock->stats.acquisitions, y->lock->stats.acquisitions);
-    if (order == 0) order = descending(y->is_hidden, x->is_hidden);
-    if (order != 0) return order;
-    return x->is_hidden ? descending(y->lock->slot, x->lock->slot) : bytes_cmp(x->lock->path, y->lock->path);
-}
-
 static int by_age(const void *a, const void *b)
 {
     const struct parked_call *const *x = a, *const *y = b;
@@ -177,7 +234,8 @@ static bool may_read_disk(struct lock_report *p)
     return kv_took_us(&p->r->pending.view) < p->until_us;
 }
 
-static struct lock_waiter waiter_of(struct lock_report *p, const struct parked_call *c, struct bytes lock)
+static struct lock_waiter waiter_of(struct lock_report *p, const struct parked_call *c,
+                                    struct bytes lock)
 {
     struct lock_waiter w = { .session = c->asker.session,
                              .seq = c->asker.seq,
@@ -194,15 +252,18 @@ static struct lock_waiter waiter_of(struct lock_report *p, const struct parked_c
     return w;
 }
 
-static struct lock_holder holder_of(const struct ranked_lock *e, const struct known_grant *g)
+static struct lock_holder holder_of(const struct ranked_lock *e,
+                                    const struct known_grant *g)
 {
     const size_t cut = path_is_root(e->lock->path) ? 1 : e->lock->path.len + 1;
     const bool has_name = !e->is_hidden && g->node.len > cut;
 
-    return (struct lock_holder){ .session = g->session,
-                                 .token = e->is_hidden ? 0 : g->token,
-                                 .since_ms = g->since_ms,
-                                 .node = has_name ? bytes_of(g->node.ptr + cut, g->node.len - cut) : BYTES_LIT("") };
+    return (struct lock_holder){
+        .session = g->session,
+        .token = e->is_hidden ? 0 : g->token,
+        .since_ms = g->since_ms,
+        .node = has_name ? bytes_of(g->node.ptr + cut, g->node.len - cut) : BYTES_LIT("")
+    };
 }
 
 /* Each waiter has one node in both directories. A nested lock can add others to either. */
@@ -210,7 +271,8 @@ static size_t count_places(struct resolver *r, struct bytes lock)
 {
     struct node n;
     const uint64_t places = find_below(r, lock, BYTES_LIT("/queue"), &n) ? n.children : 0;
-    const uint64_t notes = places > 0 && find_below(r, lock, BYTES_LIT("/calls"), &n) ? n.children : 0;
+    const uint64_t notes =
+        places > 0 && find_below(r, lock, BYTES_LIT("/calls"), &n) ? n.children : 0;
 
     return notes < places ? notes : places;
 }
@@ -228,13 +290,16 @@ static void report_lock(struct lock_report *p, struct ranked_lock *e)
                             .function = lock_function(l),
                             .stats = l->stats,
                             .waited_ms = e->waited_ms,
-                            .in_delay = l->grant_count == 0 && may_read_disk(p) && find_delay(p->r, l->path) != NULL,
+                            .in_delay = l->grant_count == 0 && may_read_disk(p) &&
+                                        find_delay(p->r, l->path) != NULL,
                             .holders = holders,
                             .waiters = waiters,
                             .waiter_count = count,
                             .absent_waiters = places > count ? places - count : 0 };
 
-    LIST_EACH(at, &l->grants) holders[row.holder_count++] = holder_of(e, CONTAINER_OF(at, struct known_grant, by_lock));
+    LIST_EACH(at, &l->grants)
+    holders[row.holder_count++] =
+        holder_of(e, CONTAINER_OF(at, struct known_grant, by_lock));
     if (count > 0) qsort(calls, count, sizeof *calls, by_age);
     for (size_t i = 0; i < count; i++) waiters[i] = waiter_of(p, calls[i], l->path);
     p->work += row.holder_count + count;
@@ -243,24 +308,21 @@ static void report_lock(struct lock_report *p, struct ranked_lock *e)
     free(waiters);
 }
 
-static uint64_t report_locks(struct lock_report *p)
+static void report_locks(struct lock_report *p)
 {
-    struct ranked_lock *entries = (void *) p->entries.ptr;
-    const size_t all = p->entries.len / sizeof *entries;
-    uint64_t count = 0;
-
-    if (all > 0) qsort(entries, all, sizeof *entries, by_rank);
-    for (size_t i = 0; i < all; i++) {
-        struct ranked_lock *e = &entries[i];
-        const bool is_listed = !e->is_omitted && (p->query->session == 0 || e->has_session);
-
-        if (is_listed && count++ < p->query->limit && p->query->lock != NULL) report_lock(p, e);
-        buf_fini(&e->calls);
-    }
-    return count;
+    gather(p);
+    keep_best(p);
+    p->until_us = kv_took_us(&p->r->pending.view) + INHERITED_DISK_US_MAX;
+    for (size_t i = 0; i < ranked_count(&p->best); i++)
+        report_lock(p, ranked(&p->best) + i);
+    for (size_t i = 0; i < ranked_count(&p->awaited); i++)
+        buf_fini(&ranked(&p->awaited)[i].calls);
+    buf_fini(&p->awaited);
+    buf_fini(&p->best);
 }
 
-static void report_deadlocks(struct lock_report *p, const struct deadlock *all, size_t count)
+static void report_deadlocks(struct lock_report *p, const struct deadlock *all,
+                             size_t count)
 {
     const struct lock_query *q = p->query;
 
@@ -271,7 +333,8 @@ static void report_deadlocks(struct lock_report *p, const struct deadlock *all, 
         for (uint32_t at = 0; at < deadlock_step_count(&row); at++) {
             const struct bytes path = row.steps[at].path;
 
-            has_path |= path_matches(q, path) && (monitors(q) || viewer_sees_lock(p->r, q->viewer, path));
+            has_path |= path_matches(q, path) &&
+                        (monitors(q) || viewer_sees_lock(p->r, q->viewer, path));
             has_session |= row.steps[at].session == q->session;
         }
         if (!has_path || !has_session) continue;
@@ -289,14 +352,13 @@ struct lock_summary resolver_list_locks(struct resolver *r, const struct lock_qu
                               .now_ms = r->started ? r->wall_ms : r->machine->clock.wall_ms,
                               .since_ms = all->since_ms };
 
-    gather(&p);
-    p.until_us = kv_took_us(&r->pending.view) + INHERITED_DISK_US_MAX;
-    s.may_see = monitors(query) || (query->path.len > 0 && viewer_sees_lock(r, query->viewer, query->path));
-    s.count = report_locks(&p);
+    if (query->lock != NULL) report_locks(&p);
+    s.may_see = monitors(query) ||
+                (query->path.len > 0 && viewer_sees_lock(r, query->viewer, query->path));
+    s.count = p.count;
     s.work = p.work;
     report_deadlocks(&p, all->possible, all->possible_count);
     report_deadlocks(&p, all->certain, all->certain_count);
-    buf_fini(&p.entries);
     if (r->started) locks_trim(r);
     else locks_clear(r); /* nothing keeps a follower's table up to date */
     return s;

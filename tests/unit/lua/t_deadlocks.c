@@ -10,10 +10,23 @@
 #include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
-enum { THREADS = 4, DEPTH = 3, SEEDS = 300, TICK_MS = 100, QUIET_MS = 6000, LIMIT_MS = 2500, WAITING = 1 };
+enum {
+    THREADS = 4,
+    DEPTH = 3,
+    SEEDS = 300,
+    TICK_MS = 100,
+    QUIET_MS = 6000,
+    LIMIT_MS = 2500,
+    WAITING = 1
+};
 
 enum kind { LOCK, READ, WRITE, PERMITS, ALL, OWN, EITHER, KINDS };
-enum limit { NONE, TIMEOUT, MAX_HOLD, CANCEL }; /* CANCEL: a limit that only the client knows */
+enum limit {
+    NONE,
+    TIMEOUT,
+    MAX_HOLD,
+    CANCEL
+}; /* CANCEL: a limit that only the client knows */
 
 static const char SOURCE[] =
     "local m = { about = { acquire = { grant = {} }, either = { grant = {} } } }\n"
@@ -37,7 +50,8 @@ struct thread {
     struct buf grants[DEPTH], args, wants;
     struct request call;
     size_t session, held;
-    uint64_t tag, wake_ms, cancel_ms, lost_ms; /* the loss of a grant interrupts its block */
+    uint64_t tag, wake_ms, cancel_ms,
+        lost_ms; /* the loss of a grant interrupts its block */
     bool is_done, has_failed;
 };
 
@@ -86,7 +100,8 @@ static bool has_max_hold(const struct block *b)
 
 static void put_args(struct thread *t, const struct block *b)
 {
-    static const char *const directories[KINDS] = { "lock", "rw", "rw", "permits", "lock", "own", "either" };
+    static const char *const directories[KINDS] = { "lock", "rw",  "rw",    "permits",
+                                                    "lock", "own", "either" };
     const bool is_leased = has_max_hold(b);
     char path[32];
 
@@ -113,7 +128,8 @@ static void put_args(struct thread *t, const struct block *b)
 
 static void put_guard(struct thread *t, struct bytes path, uint64_t token)
 {
-    want_encode(&t->wants, &(struct want){ .kind = WANT_GUARD, .path = path, .token = token });
+    want_encode(&t->wants,
+                &(struct want){ .kind = WANT_GUARD, .path = path, .token = token });
     t->call.wants_count++;
 }
 
@@ -124,18 +140,21 @@ static void put_guards(struct thread *t, bool tells)
     if (tells) put_guard(t, BYTES_LIT("/"), 0);
     for (size_t i = 0; i < t->held; i++) {
         const struct bytes grant = buf_bytes(&t->grants[i]);
-        struct reader token = packed_field(grant, BYTES_LIT("token")), paths = packed_field(grant, BYTES_LIT("paths"));
+        struct reader token = packed_field(grant, BYTES_LIT("token")),
+                      paths = packed_field(grant, BYTES_LIT("paths"));
         const uint64_t number = packed_uint(&token, 0), count = packed_list(&paths);
 
         if (count == 0) paths = packed_field(grant, BYTES_LIT("path"));
-        for (uint64_t at = 0; at < count || at == 0; at++) put_guard(t, packed_path(&paths), number);
+        for (uint64_t at = 0; at < count || at == 0; at++)
+            put_guard(t, packed_path(&paths), number);
     }
     t->call.wants = buf_bytes(&t->wants);
 }
 
 static struct request call_of(const struct thread *t, struct bytes name, struct bytes args)
 {
-    const size_t dot = (size_t) ((const uint8_t *) memchr(name.ptr, '.', name.len) - name.ptr);
+    const size_t dot =
+        (size_t) ((const uint8_t *) memchr(name.ptr, '.', name.len) - name.ptr);
 
     return (struct request){ .kind = REQUEST_CALL,
                              .session = sessions[t->session],
@@ -147,8 +166,10 @@ static struct request call_of(const struct thread *t, struct bytes name, struct 
 
 static void acquire(struct thread *t, bool tells)
 {
-    static const char *const names[KINDS] = { "lock.acquire",     "rwlock.read", "rwlock.write", "semaphore.acquire",
-                                              "lock.acquire_all", "my.acquire",  "my.either" };
+    static const char *const names[KINDS] = { "lock.acquire",     "rwlock.read",
+                                              "rwlock.write",     "semaphore.acquire",
+                                              "lock.acquire_all", "my.acquire",
+                                              "my.either" };
     const struct block *b = &t->blocks[t->held];
 
     put_args(t, b);
@@ -183,17 +204,20 @@ static bool step(struct thread *t, bool tells)
     }
     const struct result *answer = rig_answer(&g, t->tag);
 
-    if (answer->code == WAITING && g.now.now_ms >= t->cancel_ms) rig_cancel(&g, (struct rig_id){ t->call.session, t->call.seq });
+    if (answer->code == WAITING && g.now.now_ms >= t->cancel_ms)
+        rig_cancel(&g, (struct rig_id){ t->call.session, t->call.seq });
     if (answer->code == WAITING) return false;
     t->tag = 0;
     t->has_failed = answer->code == ERR_DEADLOCK;
     if (answer->code != 0) {
-        if (!t->has_failed && answer->code != ERR_TIMEOUT && answer->code != ERR_CANCELLED) IS(answer->code, ERR_GUARD_FAILED);
+        if (!t->has_failed && answer->code != ERR_TIMEOUT && answer->code != ERR_CANCELLED)
+            IS(answer->code, ERR_GUARD_FAILED);
         leave_blocks(t);
         return true;
     }
     buf_put_bytes_raw(&t->grants[t->held], answer->value);
-    if (has_max_hold(&t->blocks[t->held]) && t->lost_ms == UINT64_MAX) t->lost_ms = g.now.now_ms + LIMIT_MS;
+    if (has_max_hold(&t->blocks[t->held]) && t->lost_ms == UINT64_MAX)
+        t->lost_ms = g.now.now_ms + LIMIT_MS;
     t->wake_ms = g.now.now_ms + t->blocks[t->held++].pause_ms;
     return true;
 }
@@ -202,7 +226,10 @@ static void begin(void)
 {
     rig_init_with(&g, 1, host_scripts(host));
     rig_want(&g, (struct rig_id){ 0 },
-             &(struct want){ .kind = WANT_CREATE, .flags = TX_PARENTS, .path = BYTES_LIT("/tidelock/recipes/my"), .data = bytes_str(SOURCE) });
+             &(struct want){ .kind = WANT_CREATE,
+                             .flags = TX_PARENTS,
+                             .path = BYTES_LIT("/tidelock/recipes/my"),
+                             .data = bytes_str(SOURCE) });
     for (size_t i = 0; i < THREADS; i++) {
         sessions[i] = rig_open(&g);
         seqs[i] = 0;
@@ -213,7 +240,8 @@ static void change_leader(void)
 {
     rig_new_reign(&g, 0);
     for (struct thread *t = threads; t < threads + THREADS; t++) {
-        if (t->tag != 0 && rig_answer(&g, t->tag)->code == WAITING) t->tag = rig_submit(&g, &t->call);
+        if (t->tag != 0 && rig_answer(&g, t->tag)->code == WAITING)
+            t->tag = rig_submit(&g, &t->call);
     }
 }
 
@@ -225,17 +253,46 @@ static void count_parties(void *ctx, const struct lock_row *row)
     counts[1] += row->waiter_count;
 }
 
+static void add_path(void *ctx, const struct lock_row *row)
+{
+    buf_put_bytes(ctx, row->path);
+}
+
+static bool a_limit_selects_the_first_locks(void)
+{
+    struct buf all = { 0 }, some = { 0 };
+    struct lock_query q = { .limit = SIZE_MAX, .lock = add_path, .ctx = &all };
+    const uint64_t count = resolver_list_locks(g.resolver, &q).count;
+    struct reader first = reader_of(buf_bytes(&all));
+    bool holds = resolver_list_locks(g.resolver, &(struct lock_query){ 0 }).work == 0;
+
+    for (q.ctx = &some, q.limit = 1; holds && q.limit <= count; q.limit++) {
+        (void) read_bytes(&first, SIZE_MAX);
+        buf_clear(&some);
+        holds =
+            resolver_list_locks(g.resolver, &q).count == count &&
+            bytes_equal(buf_bytes(&some), bytes_of(all.ptr, all.len - reader_left(&first)));
+    }
+    buf_fini(&all);
+    buf_fini(&some);
+    return holds;
+}
+
 /* Without time limits, the threads know exactly what they hold and await. */
 static bool listing_is_exact(void)
 {
     size_t listed[2] = { 0 }, expected[2] = { 0 };
 
     for (const struct thread *t = threads; t < threads + THREADS; t++) {
-        for (size_t i = 0; i < t->held + (t->tag != 0); i++) expected[i == t->held] += t->blocks[i].kind == ALL ? 2 : 1;
+        for (size_t i = 0; i < t->held + (t->tag != 0); i++)
+            expected[i == t->held] += t->blocks[i].kind == ALL ? 2 : 1;
     }
-    const struct lock_query all = { .limit = SIZE_MAX, .lock = count_parties, .ctx = listed };
+    const struct lock_query all = { .limit = SIZE_MAX,
+                                    .lock = count_parties,
+                                    .ctx = listed };
 
-    return resolver_list_locks(g.resolver, &all).is_complete && listed[0] == expected[0] && listed[1] == expected[1];
+    return resolver_list_locks(g.resolver, &all).is_complete && listed[0] == expected[0] &&
+           listed[1] == expected[1] && a_limit_selects_the_first_locks();
 }
 
 static struct outcome run(uint64_t seed, bool has_limits, bool tells)
@@ -244,7 +301,8 @@ static struct outcome run(uint64_t seed, bool has_limits, bool tells)
 
     begin();
     make_program(seed, has_limits);
-    for (uint64_t tick = 0, quiet_ms = 0; quiet_ms < QUIET_MS + (tells ? 0 : 1000); tick++) {
+    for (uint64_t tick = 0, quiet_ms = 0; quiet_ms < QUIET_MS + (tells ? 0 : 1000);
+         tick++) {
         bool is_busy = false;
 
         if (tick == seed % 64) {
@@ -292,10 +350,14 @@ static void check_programs(bool has_limits)
     int stuck = 0;
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        const struct outcome plain = run(seed, has_limits, false), told = run(seed, has_limits, true);
+        const struct outcome plain = run(seed, has_limits, false),
+                             told = run(seed, has_limits, true);
 
         stuck += plain.is_any_stuck;
-        note(&m.wrong, plain.first_victim >= 0 || (told.first_victim >= 0 && !plain.is_stuck[told.first_victim]), seed);
+        note(&m.wrong,
+             plain.first_victim >= 0 ||
+                 (told.first_victim >= 0 && !plain.is_stuck[told.first_victim]),
+             seed);
         note(&m.missed, told.is_any_stuck, seed);
         note(&m.late, !has_limits && told.longest_quiet_ms > 2000, seed);
         note(&m.unreported, plain.is_any_stuck && plain.possible == 0, seed);
