@@ -102,9 +102,8 @@ int command_history(const struct options *o)
         report_note(o->command, "there are older entries: raise --limit to see them");
     if (e.is_partial) report_note(o->command, "changes that you may not read were omitted");
     else if (is_empty)
-        report_note(o->command,
-                    "no changes are recorded for this path; ephemeral and sequential "
-                    "nodes, locks and /tidelock have no history");
+        report_note(o->command, "no changes are recorded for this path; ephemeral nodes, "
+                                "locks and /tidelock have no history");
     return 0;
 }
 

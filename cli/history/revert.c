@@ -15,6 +15,7 @@
 #include "cli/history/entries.h"
 #include "core/base/escape.h"
 #include "core/tree/id_sequence.h"
+#include "core/tree/path.h"
 
 struct undo {
     char *path;
@@ -23,8 +24,9 @@ struct undo {
     bool existed;  /* at the moment, with these properties */
     bool is_null, is_container, is_private;
     uint64_t ttl_ms;
+    uint64_t sequence; /* the highest counter with which it was deleted */
     struct buf data;
-    uint64_t version; /* now */
+    uint64_t version, czxid; /* now */
     bool is_done;
 };
 
@@ -35,6 +37,9 @@ struct plan {
     void *by_path;    /* a tsearch() tree of `undos` */
     struct undo **undos;
     size_t count;
+    bool undoes_deletion; /* there is no --at, and the latest change deleted the top node */
+    uint64_t session;     /* of that change */
+    bool is_stepwise;     /* the same session's deletions began before that transaction */
     bool is_incomplete, has_skipped_gap;
     struct buf text;
 };
@@ -60,12 +65,16 @@ static void undo_free(void *undo)
     free(u);
 }
 
+static char *text_of(struct bytes path)
+{
+    return memcpy(mem_zalloc(path.len + 1), path.ptr, path.len);
+}
+
 static struct undo *undo_of(struct plan *p, const msgpack_object *entry)
 {
-    const struct bytes path = field_bytes(entry, "path");
     struct undo *u = mem_zalloc(sizeof *u);
 
-    u->path = memcpy(mem_zalloc(path.len + 1), path.ptr, path.len);
+    u->path = text_of(field_bytes(entry, "path"));
     u->exists = !entry_is(entry, "delete");
     u->zxid = field_uint(entry, "zxid");
     struct undo **known = tsearch(u, &p->by_path, compare_paths);
@@ -79,14 +88,25 @@ static struct undo *undo_of(struct plan *p, const msgpack_object *entry)
     return p->undos[p->count++] = u;
 }
 
+static void choose_latest(struct plan *p, const msgpack_object *entry)
+{
+    p->at = (struct moment){ "zxid", field_uint(entry, "zxid") - 1 };
+    p->undoes_deletion = entry_is(entry, "delete") &&
+                         bytes_equal(field_bytes(entry, "path"), bytes_str(p->o->words[0]));
+    p->session = field_uint(entry, "session");
+}
+
 static bool take_entry(void *ctx, const msgpack_object *entry)
 {
     struct plan *p = ctx;
 
     if (p->at.field == NULL && entry_is(entry, "gap")) return p->has_skipped_gap = true;
-    if (p->at.field == NULL)
-        p->at = (struct moment){ "zxid", field_uint(entry, "zxid") - 1 };
-    if (field_uint(entry, p->at.field) <= p->at.value) return false;
+    if (p->at.field == NULL) choose_latest(p, entry);
+    if (field_uint(entry, p->at.field) <= p->at.value) {
+        p->is_stepwise = p->undoes_deletion && entry_is(entry, "delete") &&
+                         field_uint(entry, "session") == p->session;
+        return false;
+    }
     p->is_incomplete = !entry_is_change(entry);
     if (p->is_incomplete) return false;
     struct undo *u = undo_of(p, entry);
@@ -97,6 +117,8 @@ static bool take_entry(void *ctx, const msgpack_object *entry)
     u->is_container = field_is_true(entry, "container");
     u->is_private |= field_is_true(entry, "private");
     u->ttl_ms = field_uint(entry, "ttl");
+    if (field_uint(entry, "sequence") > u->sequence)
+        u->sequence = field_uint(entry, "sequence");
     buf_clear(&u->data);
     buf_put_bytes_raw(&u->data, old);
     return true;
@@ -122,6 +144,10 @@ static int read_plan(struct plan *p)
         return refuse(p, ERR_LAGGED, path,
                       "has an incomplete history: see `tidelock history`");
     if (p->at.field == NULL) return refuse(p, ERR_NO_NODE, path, "has no recorded change");
+    if (p->is_stepwise)
+        return refuse(
+            p, ERR_REFUSED, path,
+            "was deleted in several steps: pass --at with a moment before the first");
     if (p->count > 0) qsort(p->undos, p->count, sizeof p->undos[0], compare_pointers);
     return 0;
 }
@@ -138,6 +164,7 @@ static int check_against(struct plan *p, struct undo *u, const struct fetched_no
         return refuse(p, ERR_BAD_VERSION, u->path,
                       "has changed since its last recorded change");
     u->version = now->version;
+    u->czxid = now->czxid;
     u->is_done = u->exists == u->existed && u->is_null != now->has_data &&
                  bytes_equal(data, buf_bytes(&u->data));
     if (!u->exists && !u->existed) u->is_done = true;
@@ -153,6 +180,46 @@ static int check_against(struct plan *p, struct undo *u, const struct fetched_no
     return 0;
 }
 
+static void ignore_result(void *ctx, const msgpack_object *result)
+{
+    (void) ctx;
+    (void) result;
+}
+
+/* Any other error is left to the write, because the user may not be allowed to read the node. */
+static bool is_missing(struct plan *p, struct bytes path)
+{
+    return ask_about(p->o, &p->remote, METHOD_GET, path, ignore_result, NULL) ==
+           ERR_NO_NODE;
+}
+
+static bool is_restored(const struct plan *p, struct bytes path)
+{
+    const struct undo key = { .path = text_of(path) };
+    struct undo *const *known = tfind(&key, &p->by_path, compare_paths);
+
+    free(key.path);
+    return known != NULL && (*known)->existed;
+}
+
+/* Only its own history has a parent's data, type and ACL. */
+static int check_parents(struct plan *p, const struct undo *u)
+{
+    struct bytes top = bytes_str(u->path);
+    struct buf why = { 0 };
+
+    if (is_restored(p, path_parent(top))) return 0;
+    while (!path_is_root(top) && is_missing(p, path_parent(top))) top = path_parent(top);
+    if (top.len == strlen(u->path)) return 0;
+    buf_printf(&why, "has no parent: run `tidelock revert %s --recursive`, or create it",
+               escape_text(top).text);
+    buf_put_u8(&why, '\0');
+    const int code = refuse(p, ERR_NO_NODE, u->path, (const char *) why.ptr);
+
+    buf_fini(&why);
+    return code;
+}
+
 static int check(struct plan *p, struct undo *u)
 {
     struct fetched_node now = { 0 };
@@ -160,14 +227,19 @@ static int check(struct plan *p, struct undo *u)
 
     if (code == 0 || code == ERR_NO_NODE) code = check_against(p, u, &now);
     buf_fini(&now.data);
-    return code;
+    return code == 0 && u->existed && !u->exists ? check_parents(p, u) : code;
 }
 
 /* --- writing --- */
 
+static const char *action_of(const struct undo *u)
+{
+    return !u->existed ? "delete" : u->exists ? "set" : "create";
+}
+
 static void print_undo(struct plan *p, const struct undo *u)
 {
-    const char *action = !u->existed ? "delete" : u->exists ? "set" : "create";
+    const char *action = action_of(u);
 
     if (p->o->json) {
         json_put_after(&p->text, "{\"kind\":", action);
@@ -180,32 +252,49 @@ static void print_undo(struct plan *p, const struct undo *u)
     buf_put_u8(&p->text, '\n');
 }
 
-static void ignore_result(void *ctx, const msgpack_object *result)
+static struct buf *begin_op(struct buf *out, const char *name, const struct undo *u,
+                            uint32_t args_count)
 {
-    (void) ctx;
-    (void) result;
+    pack_array(out, 2 + args_count);
+    pack_cstr(out, name);
+    pack_cstr(out, u->path);
+    return out;
 }
 
+static void pack_change(struct buf *out, const struct undo *u)
+{
+    begin_op(out, action_of(u), u, !u->existed ? 0 : u->exists ? 1 : 2);
+    if (!u->existed) return;
+    if (u->is_null) pack_nil(out);
+    else pack_bin(out, u->data.len > 0 ? buf_bytes(&u->data) : BYTES_LIT(""));
+    if (u->exists) return;
+    pack_map(out, (uint32_t) u->is_container + (u->ttl_ms != 0));
+    if (u->is_container) {
+        pack_cstr(out, "container");
+        pack_bool(out, true);
+    }
+    if (u->ttl_ms != 0) {
+        pack_cstr(out, "ttl_ms");
+        pack_uint(out, u->ttl_ms);
+    }
+}
+
+/* A node that was created again can have the same version, but not the same czxid. The counter
+ * keeps new sequential children from taking the numbers of restored ones. */
 static int write_undo(struct plan *p, const struct undo *u)
 {
-    const enum method method = !u->existed ? METHOD_DELETE
-                               : u->exists ? METHOD_SET
-                                           : METHOD_CREATE;
+    const bool raises = u->existed && u->sequence > 0;
     struct ask a;
 
-    ask_init_with(&a, p->o, method, true, bytes_str(u->path));
-    if (u->existed) {
-        if (u->is_null) pack_nil(&a.params);
-        else pack_bin(&a.params, u->data.len > 0 ? buf_bytes(&u->data) : BYTES_LIT(""));
-        a.args_count++;
-    }
+    ask_init(&a, p->o, METHOD_MULTI, true);
+    a.args_count++;
+    pack_array(&a.params, 2u * u->exists + !u->is_done + raises);
     if (u->exists) {
-        ask_option_uint(&a, "version", u->version);
-    } else {
-        ask_option_true(&a, "parents");
-        if (u->is_container) ask_option_true(&a, "container");
-        if (u->ttl_ms != 0) ask_option_uint(&a, "ttl_ms", u->ttl_ms);
+        pack_int(begin_op(&a.params, "check", u, 1), (int32_t) u->version);
+        pack_uint(begin_op(&a.params, "guard", u, 1), u->czxid);
     }
+    if (!u->is_done) pack_change(&a.params, u);
+    if (raises) pack_uint(begin_op(&a.params, "sequence", u, 1), u->sequence);
     return ask_send_once(&a, &p->remote, ignore_result, NULL);
 }
 
@@ -215,7 +304,10 @@ static int carry_out(struct plan *p, const struct undo *u)
 
     if (code == ERR_NO_NODE && !u->existed)
         code = 0; /* a container goes with its last child */
-    if (code == 0) print_undo(p, u);
+    if (code == ERR_GUARD_FAILED && u->exists)
+        return refuse(p, code, u->path,
+                      "was deleted and created again, or the command's guard has failed");
+    if (code == 0 && !u->is_done) print_undo(p, u);
     return code;
 }
 
@@ -226,7 +318,9 @@ static int revert(struct plan *p)
 
     for (size_t i = 0; code == 0 && i < p->count; i++) code = check(p, p->undos[i]);
     for (size_t i = 0; code == 0 && i < p->count; i++) {
-        if (!p->undos[i]->is_done && p->undos[i]->existed) code = carry_out(p, p->undos[i]);
+        const struct undo *u = p->undos[i];
+
+        if (u->existed && (!u->is_done || u->sequence > 0)) code = carry_out(p, u);
     }
     for (size_t i = p->count; code == 0 && i-- > 0;) {
         if (!p->undos[i]->is_done && !p->undos[i]->existed)

@@ -74,7 +74,7 @@ static void index_block(struct journal *j, struct segment *s, const struct block
     j->bytes += BLOCK_HEAD_BYTES + b->records.len;
     for (struct reader all = reader_of(b->records); record_peek(&all, &r);) {
         path_filter_add(&s->paths, r.path);
-        s->has_private |= r.acl.len > 0;
+        s->has_acl |= r.acl.len > 0;
         s->has_erasure |= record_is_erasure(&r);
         if (is_new && record_is_erasure(&r)) buf_put_bytes_raw(&j->erasures, r.raw);
     }
@@ -208,12 +208,15 @@ void journal_append(struct journal *j, struct buf *blocks)
 
 static void put_marker(struct buf *out, const struct record *r)
 {
+    struct buf room = { 0 };
+
     record_encode(out, &(struct record){ .kind = RECORD_FORGOTTEN,
                                          .zxid = r->zxid,
                                          .index = r->index,
                                          .time_ms = r->time_ms,
-                                         .path = r->path,
+                                         .path = series_of(r->path, &room),
                                          .acl = r->acl });
+    buf_fini(&room);
 }
 
 /* Replaces `count` segments with one that has the loaded records. `verdicts` may be NULL. */
@@ -282,9 +285,10 @@ void journal_rewrite(struct journal *j, size_t index, judge_fn judge, void *ctx)
 static enum verdict judge_erased(void *ctx, const struct record *r)
 {
     const struct record *erasure = ctx;
-    const bool covered = erasure->kind == RECORD_ERASED_TREE
-                             ? path_is_within(r->path, erasure->path)
-                             : bytes_equal(r->path, erasure->path);
+    const bool covered =
+        erasure->kind == RECORD_ERASED_TREE
+            ? path_is_within(r->path, erasure->path)
+            : bytes_equal(r->path, erasure->path) && r->kind != RECORD_TREE_ACL;
 
     return covered && r->zxid < erasure->zxid ? VERDICT_DROP : VERDICT_KEEP;
 }

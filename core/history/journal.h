@@ -34,7 +34,7 @@ struct segment {
     uint64_t number;
     struct coverage covers;
     uint64_t bytes;
-    bool has_erasure, has_private;
+    bool has_erasure, has_acl;
     struct path_filter paths;
 };
 

@@ -19,6 +19,8 @@ enum { /* offsets in a record */
        CHECKSUM_BYTES = 8,
 };
 
+enum { SERIES_DIGITS_MIN = 10 };
+
 static void put_head(uint8_t *head, const struct record *r)
 {
     head[AT_KIND] = (uint8_t) r->kind;
@@ -36,7 +38,7 @@ static void put_head(uint8_t *head, const struct record *r)
 void record_encode(struct buf *out, const struct record *r)
 {
     uint8_t *head =
-        cursor_begin(out, 8,
+        cursor_begin(out, 9,
                      RECORD_HEAD_BYTES + r->path.len + r->acl.len + r->user.len +
                          r->old.len + r->new.len + r->client.len + r->recipe.len);
     uint8_t *at = cursor_bytes(cursor_bytes(head + RECORD_HEAD_BYTES, r->path), r->acl);
@@ -44,6 +46,7 @@ void record_encode(struct buf *out, const struct record *r)
     put_head(head, r);
     at = cursor_bytes(cursor_uint(at, r->life_ms), r->user);
     at = cursor_bytes(cursor_bytes(at, r->old), r->new);
+    if (r->kind == RECORD_DELETE) at = cursor_uint(at, r->sequence);
     if (r->client.ptr != NULL) at = cursor_bytes(cursor_bytes(at, r->client), r->recipe);
     put_u32(head, (uint32_t) (at - head));
     cursor_end(out, at);
@@ -98,12 +101,27 @@ bool record_decode_rest(struct record *r)
     r->user = read_bytes(&rest, SIZE_MAX);
     r->old = read_bytes(&rest, SIZE_MAX);
     r->new = read_bytes(&rest, SIZE_MAX);
+    r->sequence = r->kind == RECORD_DELETE ? read_uint(&rest) : 0;
     r->client = r->recipe = (struct bytes){ 0 };
     if (reader_left(&rest) > 0) {
         r->client = read_bytes(&rest, SIZE_MAX);
         r->recipe = read_bytes(&rest, SIZE_MAX);
     }
     return reader_done(&rest);
+}
+
+struct bytes series_of(struct bytes path, struct buf *room)
+{
+    buf_clear(room);
+    for (size_t end = 0, start = 0; end <= path.len; end++) {
+        if (end < path.len && path.ptr[end] >= '0' && path.ptr[end] <= '9') continue;
+        if (end - start >= SERIES_DIGITS_MIN) {
+            if (room->len == 0) buf_put_bytes_raw(room, path);
+            memset(room->ptr + start, '#', end - start);
+        }
+        start = end + 1;
+    }
+    return room->len > 0 ? buf_bytes(room) : path;
 }
 
 size_t block_begin(struct buf *out)

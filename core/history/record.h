@@ -4,7 +4,7 @@
  *             erased_zxid u64 | records of that size
  *     record  size u32 | kind u8 | origin u8 | life u8 | zxid u64 | time_ms u64 | session u64 |
  *             czxid u64 | ctime_ms u64 | version u32 | index u32 | path | acl | life_ms | user |
- *             old | new | optionally client | recipe
+ *             old | new | sequence, if it is a deletion | optionally client | recipe
  *
  * Other numbers and bytes are encoded as in bytes.h. A block has every record of the transactions
  * `from` to `through`, except those that a later marker accounts for. What lies between two blocks
@@ -19,9 +19,10 @@ enum record_kind {
     RECORD_SET,
     RECORD_DELETE,
     RECORD_ACL,         /* the node became private; it is never shown */
-    RECORD_FORGOTTEN,   /* this change of the node and all earlier ones were discarded */
+    RECORD_FORGOTTEN,   /* this change and all earlier ones of its series were discarded */
     RECORD_ERASED,      /* a user erased the node's earlier changes, */
     RECORD_ERASED_TREE, /* or those of its whole subtree */
+    RECORD_TREE_ACL,    /* a private node that had children was deleted; never shown */
     RECORD_GAP, /* only in results: nothing is known from `czxid` and `ctime_ms` on */
 };
 
@@ -32,6 +33,7 @@ struct record {
     uint32_t index; /* among the records of its transaction */
     uint64_t time_ms, session;
     uint64_t czxid, ctime_ms, life_ms; /* of the node, like `life` */
+    uint64_t sequence;                 /* the counter of a deleted node */
     uint8_t life;
     uint32_t version; /* after the change; before it for a deletion */
     struct bytes path, user, old, new, client, recipe;
@@ -52,6 +54,10 @@ static inline bool record_is_erasure(const struct record *r)
 {
     return r->kind == RECORD_ERASED || r->kind == RECORD_ERASED_TREE;
 }
+
+/* Paths that differ only in numbers of ten or more digits, like the items of a queue, are one series.
+ * Returns its name, which has '#' for each of those digits, and borrows from `path` or `room`. */
+struct bytes series_of(struct bytes path, struct buf *room);
 
 /* The transactions that a block or a segment covers. It is empty if `from` is `through` + 1. */
 struct coverage {

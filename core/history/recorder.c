@@ -1,5 +1,6 @@
 #include "core/history/recorder.h"
 
+#include "core/tree/acl_access.h"
 #include "core/tree/path.h"
 #include "core/tree/priors.h"
 
@@ -36,7 +37,10 @@ static void resume(struct recorder *r, struct kv_view *view, uint64_t from,
     struct node n;
     const bool found = node_find(view, BYTES_LIT(ERASURES_PATH), &n);
 
-    end_block(r);
+    /* An empty block is replaced, so that a recorder without room does not grow. */
+    if (r->is_open && r->block.covers.from > r->block.covers.through)
+        r->blocks.len = r->block_offset;
+    else end_block(r);
     r->erased_zxid = found && !(n.pzxid == from && n.created == 1) ? n.pzxid : 0;
     r->has_news = true;
     begin_block(r, from, time_ms);
@@ -74,6 +78,7 @@ static void describe(struct record *record, const struct prior *p)
     record->ctime_ms = (uint64_t) n->ctime;
     record->life = (uint8_t) n->life;
     record->life_ms = n->life_ms;
+    record->sequence = n->created;
     record->version =
         (uint32_t) (p->kind == OP_SET ? node_version_after(n->version) : n->version);
 }
@@ -95,6 +100,19 @@ static void add_erasure(struct recorder *r, const struct record *base, struct by
     if (path_check_long(record.path) == 0) record_encode(&r->blocks, &record);
 }
 
+/* It is a record of its own, because it must outlast the node's changes (H5 in search.h). */
+static void add_tree_acl(struct recorder *r, const struct record *deletion)
+{
+    if (deletion->acl.len == 0 || deletion->sequence == 0 || !acl_is_private(deletion->acl))
+        return;
+    record_encode(&r->blocks, &(struct record){ .kind = RECORD_TREE_ACL,
+                                                .zxid = deletion->zxid,
+                                                .index = deletion->index,
+                                                .time_ms = deletion->time_ms,
+                                                .path = deletion->path,
+                                                .acl = deletion->acl });
+}
+
 static void add_records(struct recorder *r, const struct txn *t, uint64_t zxid)
 {
     const struct priors *priors = t->priors;
@@ -110,6 +128,7 @@ static void add_records(struct recorder *r, const struct txn *t, uint64_t zxid)
         if (prior.kind == OP_TOUCH && prior.node.acl.len == 0) continue;
         describe(&record, &prior);
         record_encode(&r->blocks, &record);
+        if (prior.kind == OP_DELETE) add_tree_acl(r, &record);
         record.index++;
     }
     if (priors->erasure.len > 0) add_erasure(r, &record, priors->erasure);

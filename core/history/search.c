@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/hash.h"
+#include "core/tree/acl_access.h"
 #include "core/tree/path.h"
 
 static const struct bytes acl_of_nobody = BYTES_LIT("\0\0\0\0");
@@ -16,6 +17,7 @@ struct part { /* a segment, or a recent block */
 struct scan {
     const struct journal *journal;
     const struct search *q;
+    struct bytes series; /* of its path */
     struct part *parts;
     size_t parts_count;
     struct loaded loaded;
@@ -55,21 +57,26 @@ static bool load(struct scan *s, const struct part *p)
     loaded_list(&s->loaded, p->block);
     if (segment == NULL) return true;
     if (!segment->has_erasure &&
-        !path_filter_may_have(&segment->paths, s->q->path, s->q->recursive))
+        !path_filter_may_have(&segment->paths, s->q->path, s->q->recursive) &&
+        !path_filter_may_have(&segment->paths, s->series, s->q->recursive))
         return true;
     return journal_load(s->journal, (size_t) (segment - s->journal->segments), 1,
                         &s->loaded);
 }
 
-static bool is_within_search(const struct search *q, struct bytes path)
+static bool is_within(struct bytes path, struct bytes top, bool recursive)
 {
-    return q->recursive ? path_is_within(path, q->path) : bytes_equal(path, q->path);
+    return recursive ? path_is_within(path, top) : bytes_equal(path, top);
 }
 
-static bool matches(const struct search *q, const struct record *r)
+static bool matches(const struct scan *s, const struct record *r)
 {
+    const struct search *q = s->q;
+
+    if (r->kind == RECORD_ACL || r->kind == RECORD_TREE_ACL) return false;
     if (r->kind == RECORD_ERASED_TREE && path_is_within(q->path, r->path)) return true;
-    return r->kind != RECORD_ACL && is_within_search(q, r->path);
+    return is_within(r->path, r->kind == RECORD_FORGOTTEN ? s->series : q->path,
+                     q->recursive);
 }
 
 static bool is_full(const struct scan *s)
@@ -115,6 +122,18 @@ static struct coverage gap_before(const struct scan *s, size_t index)
     return gap;
 }
 
+/* A marker names a series. In the result, it lies within the path that was asked for. */
+static void add_record(struct scan *s, const struct record *r)
+{
+    const size_t path_at = s->found.len + (size_t) (r->path.ptr - r->raw.ptr);
+
+    buf_put_bytes_raw(&s->found, r->raw);
+    if (r->kind == RECORD_FORGOTTEN)
+        memcpy(s->found.ptr + path_at, s->q->path.ptr, s->q->path.len);
+    s->count++;
+    if (r->zxid < s->oldest) s->oldest = r->zxid;
+}
+
 static void add_records(struct scan *s, const struct part *p)
 {
     const struct search *q = s->q;
@@ -130,10 +149,8 @@ static void add_records(struct scan *s, const struct part *p)
     }
     for (size_t i = 0, count = loaded_count(&s->loaded); i < count && !is_full(s); i++) {
         loaded_peek(&s->loaded, backward ? count - 1 - i : i, &r);
-        if (!matches(q, &r) || !is_wanted(q, r.zxid, r.index, r.time_ms)) continue;
-        buf_put_bytes_raw(&s->found, r.raw);
-        s->count++;
-        if (r.zxid < s->oldest) s->oldest = r.zxid;
+        if (!matches(s, &r) || !is_wanted(q, r.zxid, r.index, r.time_ms)) continue;
+        add_record(s, &r);
     }
 }
 
@@ -156,46 +173,45 @@ static void find(struct scan *s)
 
 /* --- H5 --- */
 
-struct guard { /* the private ACLs of one path */
-    uint64_t hash;
-    uint64_t zxid; /* of the latest record that has one */
+struct guard { /* the private ACLs that protect one result */
+    struct record result;
+    uint64_t hash; /* of its path */
     struct buf acl;
 };
 
 struct guards {
     struct guard at[SEARCH_RECORDS_MAX];
     size_t count;
-    uint64_t seed;
     uint64_t lost_zxid; /* the ACLs up to this transaction cannot be read */
 };
 
-static struct guard *guard_of(struct guards *g, struct bytes path, bool adds)
-{
-    const uint64_t hash = hash_keyed(path, g->seed);
-
-    for (size_t i = 0; i < g->count; i++) {
-        if (g->at[i].hash == hash) return &g->at[i];
-    }
-    if (!adds) return NULL;
-    g->at[g->count].hash = hash;
-    return &g->at[g->count++];
-}
-
 static void note_acl(struct guard *guard, const struct record *r)
 {
-    guard->zxid = r->zxid;
-    if (bytes_equal(buf_bytes(&guard->acl), r->acl)) return;
+    if (r->zxid < guard->result.zxid || bytes_equal(buf_bytes(&guard->acl), r->acl) ||
+        !acl_is_private(r->acl))
+        return;
     const struct bytes acl = guard->acl.len == 0 ? r->acl : acl_of_nobody;
 
     buf_clear(&guard->acl);
     buf_put_bytes_raw(&guard->acl, acl);
 }
 
+static void apply_acl(struct guards *g, const struct record *r, uint64_t seed)
+{
+    const uint64_t hash = hash_keyed(r->path, seed);
+
+    for (struct guard *guard = g->at; guard < g->at + g->count; guard++) {
+        if (r->kind == RECORD_TREE_ACL ? path_is_within(guard->result.path, r->path)
+                                       : guard->hash == hash)
+            note_acl(guard, r);
+    }
+}
+
 static void collect_acls(struct scan *s, const struct part *p, struct guards *g)
 {
     struct record r;
 
-    if (p->covers.through < s->oldest || (p->segment != NULL && !p->segment->has_private))
+    if (p->covers.through < s->oldest || (p->segment != NULL && !p->segment->has_acl))
         return;
     if (!load(s, p)) {
         g->lost_zxid = p->covers.through;
@@ -203,11 +219,9 @@ static void collect_acls(struct scan *s, const struct part *p, struct guards *g)
     }
     for (size_t i = 0; i < loaded_count(&s->loaded); i++) {
         loaded_peek(&s->loaded, i, &r);
-        if (r.acl.len == 0 || r.zxid < s->oldest || !is_within_search(s->q, r.path))
-            continue;
-        struct guard *guard = guard_of(g, r.path, false);
-
-        if (guard != NULL) note_acl(guard, &r);
+        if (r.acl.len > 0 && r.zxid >= s->oldest &&
+            is_within(r.path, s->q->path, s->q->recursive))
+            apply_acl(g, &r, s->journal->seed);
     }
 }
 
@@ -216,26 +230,28 @@ static void protect(struct scan *s, struct buf *out)
     struct guards *g = mem_zalloc(sizeof *g);
     struct record r;
 
-    g->seed = s->journal->seed;
-    for (struct reader all = reader_of(buf_bytes(&s->found)); record_peek(&all, &r);)
-        (void) guard_of(g, r.path, true);
-    for (size_t i = 0; i < s->parts_count; i++) collect_acls(s, &s->parts[i], g);
     for (struct reader all = reader_of(buf_bytes(&s->found)); record_peek(&all, &r);) {
-        const struct guard *guard = guard_of(g, r.path, false);
-
-        if (!record_decode_rest(&r)) continue;
-        if (r.zxid <= guard->zxid) r.acl = buf_bytes(&guard->acl);
-        if (r.zxid <= g->lost_zxid) r.acl = acl_of_nobody;
-        record_encode(out, &r);
+        if (record_decode_rest(&r))
+            g->at[g->count++] =
+                (struct guard){ .result = r, .hash = hash_keyed(r.path, s->journal->seed) };
     }
-    for (size_t i = 0; i < g->count; i++) buf_fini(&g->at[i].acl);
+    for (size_t i = 0; i < s->parts_count; i++) collect_acls(s, &s->parts[i], g);
+    for (struct guard *guard = g->at; guard < g->at + g->count; guard++) {
+        if (guard->acl.len > 0) guard->result.acl = buf_bytes(&guard->acl);
+        if (guard->result.zxid <= g->lost_zxid) guard->result.acl = acl_of_nobody;
+        record_encode(out, &guard->result);
+        buf_fini(&guard->acl);
+    }
     free(g);
 }
 
 bool journal_search(const struct journal *j, struct bytes recent, const struct search *q,
                     struct buf *found)
 {
-    struct scan s = { .journal = j, .q = q, .oldest = UINT64_MAX };
+    struct buf room = { 0 };
+    struct scan s = {
+        .journal = j, .q = q, .series = series_of(q->path, &room), .oldest = UINT64_MAX
+    };
 
     CHECK(q->limit <= SEARCH_RECORDS_MAX);
     buf_clear(found);
@@ -247,5 +263,6 @@ bool journal_search(const struct journal *j, struct bytes recent, const struct s
     free(s.parts);
     loaded_fini(&s.loaded);
     buf_fini(&s.found);
+    buf_fini(&room);
     return more;
 }

@@ -2,8 +2,9 @@
  *
  * The results are encoded records, including gaps and markers. The caller checks permissions. Pure.
  *
- * Invariant H5: a result's `acl` also protects what a later ACL of the node hides, because the node
- * may be gone. If the node had several private ACLs, it is one that only administrators pass. */
+ * Invariant H5: a result's `acl` also protects what a later ACL hides, because the node may be gone.
+ * That is an ACL of the node itself, or the last one of a deleted ancestor within the search. If
+ * several private ACLs apply, it is one that only administrators pass. */
 #ifndef CORE_HISTORY_SEARCH_H
 #define CORE_HISTORY_SEARCH_H
 

@@ -233,6 +233,16 @@ bool history_add_txn(struct history_store *h, const struct txn *t, uint64_t zxid
     return has_records;
 }
 
+void history_reach(struct history_store *h, struct kv_view *view, uint64_t zxid,
+                   uint64_t time_ms)
+{
+    if (zxid == h->recorder.zxid) return; /* no other thread writes that field */
+    pthread_mutex_lock(&h->lock);
+    recorder_reach(&h->recorder, view, zxid, time_ms);
+    pthread_cond_signal(&h->wake);
+    pthread_mutex_unlock(&h->lock);
+}
+
 void history_add_authors(struct history_store *h, uint32_t origin, struct bytes spans)
 {
     pthread_mutex_lock(&h->lock);
@@ -253,10 +263,9 @@ void history_before_flush(struct history_store *h)
     buf_fini(&blocks);
 }
 
-void history_search(struct history_store *h, struct history_query *q, struct kv_view *view)
+void history_search(struct history_store *h, struct history_query *q)
 {
     pthread_mutex_lock(&h->lock);
-    recorder_reach(&h->recorder, view, q->search.zxid, q->search.time_ms);
     list_push(&h->waiting, &q->member);
     pthread_cond_signal(&h->wake);
     pthread_mutex_unlock(&h->lock);

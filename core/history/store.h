@@ -27,6 +27,10 @@ void history_close(struct history_store *h);
 
 /* Call it for every transaction, from machine_txn_fn. Returns true if it has records. */
 bool history_add_txn(struct history_store *h, const struct txn *t, uint64_t zxid);
+/* Tells it the applied state. Call it whenever that may have moved without a transaction, because a
+ * snapshot can contain an erasure. */
+void history_reach(struct history_store *h, struct kv_view *view, uint64_t zxid,
+                   uint64_t time_ms);
 void history_add_authors(struct history_store *h, uint32_t origin, struct bytes spans);
 /* The thread that flushes the state calls this first (H6 in backlog.h). */
 void history_before_flush(struct history_store *h);
@@ -38,9 +42,9 @@ struct history_query {
     struct list member;
 };
 
-/* Starts a search. `view` is the applied state, at search.zxid. The query belongs to the history
+/* Starts a search. Call history_reach() with search.zxid first. The query belongs to the history
  * until history_finished() returns it. The caller limits the number of queries. */
-void history_search(struct history_store *h, struct history_query *q, struct kv_view *view);
+void history_search(struct history_store *h, struct history_query *q);
 struct history_query *history_finished(struct history_store *h); /* NULL: none */
 /* Ends all searching. Returns the remaining queries one by one, and then NULL. */
 struct history_query *history_cancel(struct history_store *h);

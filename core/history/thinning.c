@@ -5,7 +5,7 @@
 #include "core/base/hash.h"
 
 struct usage {
-    uint64_t hash; /* of the path; 0: free */
+    uint64_t hash; /* of the series; 0: free */
     uint32_t bytes;
     uint8_t changes; /* that were kept, up to SHARE_CHANGES_MIN */
     bool is_cut;
@@ -19,6 +19,7 @@ struct cut {
 void thinning_fini(struct thinning *t)
 {
     free(t->nodes);
+    buf_fini(&t->room);
     *t = (struct thinning){ 0 };
 }
 
@@ -49,9 +50,14 @@ static void add_bytes(struct usage *u, size_t bytes)
     if (__builtin_add_overflow(u->bytes, bytes, &u->bytes)) u->bytes = UINT32_MAX;
 }
 
+static uint64_t hash_of(struct thinning *t, const struct record *r, uint64_t seed)
+{
+    return hash_keyed(series_of(r->path, &t->room), seed) | 1;
+}
+
 static void count_record(struct thinning *t, const struct record *r, uint64_t seed)
 {
-    const uint64_t hash = hash_keyed(r->path, seed) | 1;
+    const uint64_t hash = hash_of(t, r, seed);
     struct usage *u = slot_of(t, hash);
 
     if (u->hash == 0 && t->count == THINNING_NODES_MAX) return;
@@ -98,9 +104,9 @@ static void choose_share(struct thinning *t, const struct journal *j)
 static enum verdict judge(void *ctx, const struct record *r)
 {
     const struct cut *cut = ctx;
-    struct usage *u = slot_of(cut->thinning, hash_keyed(r->path, cut->seed) | 1);
+    struct usage *u = slot_of(cut->thinning, hash_of(cut->thinning, r, cut->seed));
 
-    if (u->hash == 0) return VERDICT_KEEP;
+    if (u->hash == 0 || r->kind == RECORD_TREE_ACL) return VERDICT_KEEP;
     if (u->is_cut) return VERDICT_DROP;
     add_bytes(u, r->raw.len);
     if (r->kind == RECORD_FORGOTTEN) {

@@ -2,7 +2,9 @@
  *
  * At three quarters of the limit, it adds up the bytes of each node, and finds the largest share per
  * node that fits into half of the limit. Each node keeps its newest changes up to that share. Only
- * if that frees too little are the oldest segments removed. A step handles one segment. Pure.
+ * if that frees too little are the oldest segments removed. A step handles one segment.
+ *
+ * A series (record.h) counts as one node, or a queue would push out all other history. Pure.
  *
  * Invariant H4: a node's discarded changes are its oldest ones, and the newest of them becomes a
  * marker. The marker is stored first, so this also holds after a crash. */
@@ -26,6 +28,7 @@ struct thinning {
     uint64_t share;      /* in bytes */
     struct usage *nodes; /* a hash table */
     size_t size, count;
+    struct buf room; /* for series_of() */
 };
 
 void thinning_fini(struct thinning *t);

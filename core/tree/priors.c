@@ -19,23 +19,11 @@ void priors_clear(struct priors *p)
     p->erasure = (struct bytes){ 0 };
 }
 
-/* A name may end in digits by chance, but then its number is rarely one that the parent has issued. */
-static bool is_sequential(struct kv_view *view, struct bytes path)
-{
-    uint64_t number;
-    struct node parent;
-
-    return path.len > 10 && path.ptr[path.len - 10] <= '9' &&
-           path_sequence_number(path, &number) &&
-           node_find(view, path_parent(path), &parent) && number < parent.created;
-}
-
-bool node_has_history(struct kv_view *view, struct bytes path, const struct node *n)
+bool node_has_history(struct bytes path, const struct node *n)
 {
     if (n->owner != 0 || n->life == NODE_TRANSIENT || n->life == NODE_ATTACHED)
         return false;
-    return !path_is_reserved(path) && !path_is_within(path, BYTES_LIT("/zookeeper")) &&
-           !is_sequential(view, path);
+    return !path_is_reserved(path) && !path_is_within(path, BYTES_LIT("/zookeeper"));
 }
 
 static void append(struct priors *p, const struct op *op, const struct node *n)
@@ -44,7 +32,8 @@ static void append(struct priors *p, const struct op *op, const struct node *n)
     struct prior prior = { op->kind, op->path, op->data, *n };
 
     if (!replaces) prior.node.data = (struct bytes){ 0 };
-    if (n->acl.len > 0 && !acl_is_private(n->acl)) prior.node.acl.len = 0;
+    if (n->acl.len > 0 && op->kind != OP_DELETE && !acl_is_private(n->acl))
+        prior.node.acl.len = 0;
     uint8_t *at = cursor_begin(&p->all, 0, sizeof prior + node_bytes(&prior.node));
 
     at = cursor_raw(at, bytes_of(&prior, sizeof prior));
@@ -53,7 +42,7 @@ static void append(struct priors *p, const struct op *op, const struct node *n)
 
 void priors_add(struct priors *p, const struct op *op, const struct node *n)
 {
-    if (!node_has_history(p->view, op->path, n)) {
+    if (!node_has_history(op->path, n)) {
         if (op->kind == OP_CREATE && bytes_equal(op->path, BYTES_LIT(ERASURE_PATH)))
             p->erasure = op->data;
     } else if (p->all.len > PRIORS_BYTES_MAX) {

@@ -1,7 +1,7 @@
 /* priors.h -- the nodes that one transaction replaced, kept for node history (core/history).
  *
- * History omits what coordination creates and deletes all the time: ephemeral and sequential nodes,
- * and the transient nodes of recipes. It also omits the server's own subtrees, which hold keys. Pure. */
+ * History omits what coordination creates and deletes all the time: ephemeral nodes, and the
+ * transient nodes of recipes. It also omits the server's own subtrees, which hold keys. Pure. */
 #ifndef CORE_TREE_PRIORS_H
 #define CORE_TREE_PRIORS_H
 
@@ -16,7 +16,7 @@ enum { PRIORS_BYTES_MAX = 32 << 20 };
 struct prior {
     enum op_kind kind;       /* CREATE, SET or DELETE; TOUCH if it set an ACL */
     struct bytes path, data; /* of the op */
-    /* Before the op; after it for CREATE and TOUCH. Its `acl` is empty unless it is private. */
+    /* Before the op; after it for CREATE and TOUCH. Only DELETE has an ACL that is not private. */
     struct node node;
 };
 
@@ -32,8 +32,7 @@ struct priors {
 void priors_fini(struct priors *p);
 void priors_clear(struct priors *p);
 
-/* The parent of the node must exist in `view`. */
-bool node_has_history(struct kv_view *view, struct bytes path, const struct node *n);
+bool node_has_history(struct bytes path, const struct node *n);
 /* Copies the node's data, and borrows from `op`. Ignores a node without history. */
 void priors_add(struct priors *p, const struct op *op, const struct node *n);
 /* `r` reads `all`. Returns false at the end. */

@@ -16,6 +16,17 @@ static bool has_room(const struct service *s, uint64_t key)
     return all < HISTORY_READS_MAX && own < HISTORY_READS_OF_KEY_MAX;
 }
 
+static uint64_t state_time_ms(const struct service *s)
+{
+    return (uint64_t) driver_queries(s->driver)->machine->time_ms;
+}
+
+static void reach_state(const struct service *s)
+{
+    history_reach(s->history, driver_view(s->driver), driver_zxid(s->driver),
+                  state_time_ms(s));
+}
+
 int history_read_start(struct service *s, struct history_read *read)
 {
     struct search *search = &read->query.search;
@@ -23,10 +34,11 @@ int history_read_start(struct service *s, struct history_read *read)
     if (s->history == NULL) return ERR_CONFIG;
     if (!has_room(s, read->key)) return ERR_BUSY;
     search->zxid = driver_zxid(s->driver);
-    search->time_ms = (uint64_t) driver_queries(s->driver)->machine->time_ms;
+    search->time_ms = state_time_ms(s);
     search->first_zxid = driver_first_zxid(s->driver);
     list_push(&s->history_reads, &read->member);
-    history_search(s->history, &read->query, driver_view(s->driver));
+    reach_state(s);
+    history_search(s->history, &read->query);
     return 0;
 }
 
@@ -40,6 +52,7 @@ static void finish(struct service *s, struct history_query *q)
 
 void history_reads_turn(struct service *s)
 {
+    if (!s->installing) reach_state(s);
     for (struct history_query *q; (q = history_finished(s->history)) != NULL;) finish(s, q);
 }
 
@@ -94,6 +107,7 @@ const char *history_kind_name(enum record_kind kind)
         [RECORD_DELETE] = "delete",       [RECORD_ACL] = "acl",
         [RECORD_FORGOTTEN] = "forgotten", [RECORD_ERASED] = "erased",
         [RECORD_ERASED_TREE] = "erased",  [RECORD_GAP] = "gap",
+        [RECORD_TREE_ACL] = "acl",
     };
 
     return names[kind];

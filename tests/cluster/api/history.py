@@ -4,17 +4,27 @@ import os
 import signal
 import struct
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import zk_client  # noqa: E402
 from secured import Secured  # noqa: E402
-from tidelock import begin, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import Server, begin, refusal, rule, run, same, wait_for  # noqa: E402
+from writers import Writer, get_on, stop_all  # noqa: E402
 
 WRITES = int(os.environ.get("WRITES", 2000))
-ZK_DELETE, ZK_SET_ACL = 2, 7
+ZK_DELETE, ZK_SET_ACL, ZK_CLOSE = 2, 7, -11
+REPLACER = """
+local m = { on = { { path = "/app/race/a", react = "_replace" } } }
+function m._replace(tx)
+  tx:delete("/app/race/b")
+  tx:create("/app/race/b", "somebody else's")
+end
+return m
+"""
 
 begin(120 + WRITES // 1000)
-cluster = Secured(3)
+cluster = Secured(3, "--log-segment-bytes", "262144", "--log-keep-bytes", "1048576")
 cluster.add_user("web", "read,create,write,delete /app", "id /app")
 cluster.add_user("other", "read /other")
 cluster.cli("create", "/app", check=True)
@@ -93,6 +103,63 @@ def a_deleted_subtree_of_several_pages_returns():
 
 
 @rule
+def only_the_history_tells_the_value_at_a_time():
+    with cluster.root() as root:
+        root.call("create", "/app/restored", b"old")
+        root.call("delete", "/app/restored")
+        moment = history("/app/restored")[0]["time_ms"]
+        wait_for(lambda: time.time() * 1000 > moment + 5, "the clock advances")
+        root.call("multi", [["create", "/app/restored", b"old"],
+                            ["restore", "/app/restored", {"ctime": 1, "mtime": 1}]])
+        same(refusal(root, "history.get", "/app/restored", time_ms=moment), "no_node")
+
+
+@rule
+def numbered_nodes_return_and_their_numbers_are_not_issued_again():
+    with cluster.connect("web") as c:
+        c.call("create", "/app/jobs", b"")
+        paths = [c.call("create", "/app/jobs/", b"job", sequential=True)["path"] for _ in range(4)]
+        for is_created_again in (False, True):
+            before = c.call("delete", paths.pop(0))["zxid"]
+            c.call("set", paths[0], b"changed")
+            c.call("delete_tree", "/app/jobs")
+            if is_created_again:
+                c.call("create", "/app/jobs", b"")
+            cli("revert", "/app/jobs", "--recursive", "--at", str(before))
+            same([(n["path"], n["data"]) for n in c.call("tree", "/app/jobs", data=True)["nodes"]],
+                 [("/app/jobs", b"")] + [(path, b"job") for path in paths])
+            paths.append(c.call("create", "/app/jobs/", b"job", sequential=True)["path"])
+            assert paths[-1] > paths[-2], paths
+
+
+@rule
+def a_revert_invents_no_parent_and_does_not_undo_a_part_of_a_deletion():
+    with cluster.connect("web") as c:
+        zxid = c.call("create", "/app/up/per/leaf", b"1", parents=True)["zxid"]
+        c.call("delete", "/app/up/per/leaf")
+        c.call("delete_tree", "/app/up")
+        for words, advice in ((["/app/up/per/leaf"], "`tidelock revert /app/up --recursive`"),
+                              (["/app/up", "--recursive"], "pass --at")):
+            status, text = cluster.cli("revert", *words, user="web")
+            assert status != 0 and advice in text, text
+            same(refusal(c, "get", "/app/up"), "no_node")
+    cli("revert", "/app/up", "--recursive", "--at", str(zxid))
+    same(cli("get", "/app/up/per/leaf"), "1")
+
+
+@rule
+def a_revert_spares_a_node_that_is_created_again_meanwhile():
+    with cluster.root() as root:
+        zxid = root.call("create", "/app/race/a", b"1", parents=True)["zxid"]
+        root.call("set", "/app/race/a", b"2")
+        root.call("create", "/app/race/b", b"")
+        root.call("create", "/tidelock/recipes/replacer", REPLACER.encode(), parents=True)
+    status, text = cluster.cli("revert", "/app/race", "--recursive", "--at", str(zxid))
+    assert status != 0 and "created again" in text, text
+    same(cli("get", "/app/race/b"), "somebody else's")
+
+
+@rule
 def a_recipe_is_named_and_an_id_sequence_is_not_reverted():
     for _ in range(2):
         cli("call", "id.next", '{"path": "/app/ids"}')
@@ -123,20 +190,40 @@ def a_reader_needs_the_permission_and_keys_have_no_history():
     same(history("/tidelock", recursive=True), [])
 
 
+def protect_and_delete(path, entries, *children):
+    """Each entry of the ACL is (permissions, scheme, ID)."""
+    cluster.cli("user", "allow", "anybody", "read,delete,admin", path, check=True)
+    zk = zk_client.Client([cluster.zookeeper[0]], tls=cluster.tls)
+    acl = struct.pack(">i", len(entries)) + b"".join(
+        struct.pack(">i", bits) + zk_client.text(scheme) + zk_client.text(name)
+        for bits, scheme, name in entries)
+    same(zk.do(ZK_SET_ACL, zk_client.text(path.encode()) + acl + struct.pack(">i", -1))[0], 0)
+    for node in (*children, path):
+        same(zk.do(ZK_DELETE, zk_client.at(node))[0], 0)
+    zk.do(ZK_CLOSE)
+    zk.drop()
+
+
 @rule
-def a_deleted_private_node_stays_private():
-    cluster.cli("user", "allow", "anybody", "read,delete,admin", "/app/private", check=True)
+def a_deleted_private_node_and_the_names_below_it_stay_private():
     with cluster.connect("web") as c:
         zxid = c.call("create", "/app/private", b"secret")["zxid"]
-        zk = zk_client.Client([cluster.zookeeper[0]], tls=cluster.tls)
-        acl = struct.pack(">ii", 1, 31) + zk_client.text(b"ip") + zk_client.text(b"127.0.0.1")
-        same(zk.do(ZK_SET_ACL, zk_client.text(b"/app/private") + acl + struct.pack(">i", -1))[0], 0)
-        same(zk.do(ZK_DELETE, zk_client.at("/app/private"))[0], 0)
-        zk.drop()
+        c.call("create", "/app/private/child", b"open")
+        protect_and_delete("/app/private", [(31, b"ip", b"127.0.0.1")], "/app/private/child")
+        assert "/app/private" not in repr(c.call("history", "/app", recursive=True))
         same(c.call("history", "/app/private")["changes"], [])
         same(refusal(c, "history.get", "/app/private", zxid=zxid), "not_permitted")
     same([(e["kind"], e["client"]) for e in history("/app/private")][0], ("delete", "127.0.0.1"))
     status, text = cluster.cli("revert", "/app/private")
+    assert status != 0 and "ZooKeeper ACL" in text, text
+
+
+@rule
+def a_read_only_node_does_not_return_as_a_writable_one():
+    cli("create", "/app/fixed", "public")
+    protect_and_delete("/app/fixed", [(1, b"world", b"anyone")])
+    assert "public" in cli("history", "/app/fixed")
+    status, text = cluster.cli("revert", "/app/fixed")
     assert status != 0 and "ZooKeeper ACL" in text, text
 
 
@@ -166,6 +253,40 @@ def an_erasure_reaches_a_server_that_was_down():
         assert not stores(server, b"hunter2")
         assert "set" in kinds("/app/colour", server)
     assert "incomplete history" in cluster.cli("revert", "/app/password", user="web")[1]
+
+
+@rule
+def a_kill_during_writes_loses_no_change():
+    writer = Writer("/killed", [cluster.socket_of(server) for server in range(3)])
+    get_on([writer], 50)
+    cluster.restart(cluster.leader(), signal.SIGKILL)
+    stop_all([writer])
+    for server in range(3):
+        with cluster.root(server) as root:
+            values, page = [], {"more": True}
+            while page["more"]:
+                cursor = {key: page[key] for key in ("before", "before_index") if key in page}
+                page = root.call("history", "/killed", **cursor)
+                values += [entry.get("new") for entry in page["changes"]]
+        same(values, [b"%d" % number for number in range(writer.done, -1, -1)])
+
+
+@rule
+def a_snapshot_brings_an_erasure_without_a_later_request():
+    cli("create", "/app/key", "swordfish")
+    wait_for(lambda: stores(2, b"swordfish"), "it is stored")
+    cluster.servers[2].end()
+    cluster.cli("forget", "/app/key", check=True)
+    with cluster.root() as root:
+        for number in range(40):
+            root.call("create", "/busy/large%d" % number, b"x" * 500000)
+    for server in cluster.servers[:2]:
+        server.end()  # it flushes, so no transaction follows its snapshot
+    cluster.servers = [Server(*old.process.args[1:], log=old.log) for old in cluster.servers]
+    cluster.wait_current()
+    assert "installed a peer's snapshot" in cluster.servers[2].text()
+    wait_for(lambda: not stores(2, b"swordfish"), "it is erased", 20)
+    same(kinds("/app/key", 2), ["gap"])
 
 
 run(cluster.log_tails)

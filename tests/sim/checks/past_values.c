@@ -61,7 +61,7 @@ static void copy_nodes(struct past_values *p, const struct txn *t, uint64_t zxid
         if (!is_recorded(t->priors, op.path)) continue;
         const bool exists = node_find(t->priors->view, op.path, &node);
 
-        if (exists && !node_has_history(t->priors->view, op.path, &node)) continue;
+        if (exists && !node_has_history(op.path, &node)) continue;
         p->copies = mem_grow(p->copies, (p->count + 1) * sizeof p->copies[0]);
         p->copies[p->count] = (struct copy){ .zxid = zxid,
                                              .exists = exists,

@@ -92,7 +92,7 @@ static const char *kinds(const char *path, bool recursive)
     for (bool more = true; more && count < sizeof letters - 8;) {
         more = memory_history_search(&history, &q, &found);
         for (struct reader all = reader_of(buf_bytes(&found)); record_peek(&all, &r);) {
-            letters[count++] = (r.acl.len > 0 ? " CSDAFEEG" : " csdafeeg")[r.kind];
+            letters[count++] = (r.acl.len > 0 ? " CSDAFEEAG" : " csdafeeag")[r.kind];
             q.before = r.zxid;
             q.before_index = r.index;
         }
@@ -182,13 +182,13 @@ static void an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all(void)
     end();
 }
 
+static const struct op protect = { .kind = OP_TOUCH,
+                                   .path = BYTES_LIT("/a"),
+                                   .sets_acl = true,
+                                   .acl.list = BYTES_LIT("an ACL that admits nobody") };
+
 static void a_later_acl_protects_earlier_values_after_the_deletion(void)
 {
-    const struct op protect = { .kind = OP_TOUCH,
-                                .path = BYTES_LIT("/a"),
-                                .sets_acl = true,
-                                .acl.list = BYTES_LIT("an ACL that admits nobody") };
-
     begin();
     change(OP_CREATE, "/a", "secret");
     settle(0);
@@ -199,13 +199,48 @@ static void a_later_acl_protects_earlier_values_after_the_deletion(void)
     end();
 }
 
-static void only_a_number_that_the_parent_has_issued_makes_a_node_sequential(void)
+static void a_deleted_directory_protects_its_children_also_without_its_own_history(void)
 {
     begin();
-    change(OP_CREATE, "/n0000000000", "");
-    change(OP_CREATE, "/n1700000000", "");
-    STR(kinds("/n0000000000", false), "");
-    STR(kinds("/n1700000000", false), "c");
+    change(OP_CREATE, "/a", "");
+    apply(&protect, 1);
+    change(OP_CREATE, "/a/b", "");
+    change(OP_CREATE, "/ab", "");
+    change(OP_DELETE, "/a/b", "");
+    change(OP_DELETE, "/a", "");
+    STR(kinds("/", true), "DDcCC");
+    STR(kinds("/a/b", false), "dc");
+    change(OP_CREATE, "/a", "");
+    for (unsigned i = 0; i < 5000; i++) {
+        change(OP_SET, "/a", "a value");
+        if (i % 50 == 0) settle(0);
+    }
+    const char *thinned = kinds("/a", true);
+
+    STR(thinned + strspn(thinned, "s"), "fDC");
+    erase("n/a");
+    change(OP_CREATE, "/a/b", "");
+    STR(kinds("/a", true), "ceDC");
+    end();
+}
+
+static void a_queue_is_recorded_and_does_not_push_out_a_quiet_node(void)
+{
+    char path[32];
+
+    begin();
+    change(OP_CREATE, "/quiet", "");
+    change(OP_CREATE, "/q", "");
+    for (unsigned i = 0; i < 5000; i++) {
+        snprintf(path, sizeof path, "/q/500-%010u", i);
+        change(OP_CREATE, path, "an item");
+        change(OP_DELETE, path, "");
+        if (i % 25 == 0) settle(0);
+    }
+    STR(kinds("/quiet", false), "c");
+    STR(kinds(path, false), "dcf");
+    STR(kinds("/q/500-0000000000", false), "f");
+    STR(kinds("/q/500-0000000000", true), "f");
     end();
 }
 
@@ -252,7 +287,8 @@ int main(void)
     TEST(missed_transactions_and_failed_writes_leave_gaps);
     TEST(an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all);
     TEST(a_later_acl_protects_earlier_values_after_the_deletion);
-    TEST(only_a_number_that_the_parent_has_issued_makes_a_node_sequential);
+    TEST(a_deleted_directory_protects_its_children_also_without_its_own_history);
+    TEST(a_queue_is_recorded_and_does_not_push_out_a_quiet_node);
     TEST(damaged_files_and_notes_are_survived_and_reported);
     return tap_done();
 }

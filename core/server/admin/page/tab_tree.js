@@ -66,7 +66,7 @@ const historyCard = path => cardOf('History', async () => {
   const l = await list('history', 'changes', { path }, CHANGES_SHOWN);
   return [pagedTable(l, ['#when', '/change', 'user', '/client', '/old value', '/new value', '#zxid'],
     x => [ago(l, x.time_ms), changeKind(l, x), text(x.user), [text(x.client), x.recipe ? el('small', {}, 'through ' + text(x.recipe)) : ''],
-      pastValue(x.old), pastValue(x.new), x.zxid], 'No change is recorded. Ephemeral and sequential nodes, and those of the service, have no history.'),
+      pastValue(x.old), pastValue(x.new), x.zxid], 'No change is recorded. Ephemeral nodes, and those of the service, have no history.'),
   l.partial ? el('p', { class: 'warn' }, 'Changes that you may not read are left out.') : '', command('tidelock history ' + quoted(path))];
 });
 

@@ -17,7 +17,9 @@ struct asked {
     struct history_read read;
     uint64_t conn_number;
     uint32_t msgid;
-    int unchanged_code; /* of history.get, if the search finds nothing; with 0, the result is */
+    /* For history.get: the node when the search began. */
+    int unchanged_code; /* if no later change is recorded; with 0, the result is `data` */
+    uint64_t mzxid;
     struct buf data;
     bool is_null;
     uint8_t path[];
@@ -111,7 +113,7 @@ static void put_entry(struct buf *out, const struct record *r, struct bytes top)
     const bool is_change = r->kind <= RECORD_DELETE, is_gap = r->kind == RECORD_GAP;
     const bool has_author = is_change || record_is_erasure(r);
 
-    pack_map(out, 4u + 2u * is_gap + 4u * has_author + 6u * is_change);
+    pack_map(out, 4u + 2u * is_gap + 4u * has_author + 7u * is_change);
     put_str(out, "kind", history_kind_name(r->kind));
     put_text(out, "path", r->path.len < top.len ? top : r->path);
     put_uint(out, "zxid", r->zxid);
@@ -129,6 +131,7 @@ static void put_entry(struct buf *out, const struct record *r, struct bytes top)
     put_data(out, "old", r->old);
     put_data(out, "new", r->new);
     put_int(out, "version", (int32_t) r->version);
+    put_uint(out, "sequence", r->sequence);
     put_uint(out, "ttl", r->life == NODE_TTL ? r->life_ms : 0);
     put_bool(out, "container",
              r->life == NODE_CONTAINER || r->life == NODE_GRACE_CONTAINER);
@@ -183,9 +186,12 @@ static int put_value(struct buf *out, uint32_t msgid, int code, struct bytes dat
     return 0;
 }
 
-static bool is_later(const struct search *q, uint64_t zxid, uint64_t time_ms)
+/* For a node whose creation is not among the changes after the moment. A recipe's temporary node can
+ * become persistent without a record. An import can set any `ctime`, so that proves nothing. */
+static int check_creation(const struct search *q, uint64_t czxid, uint64_t ctime_ms)
 {
-    return (q->kind == SEARCH_AFTER_ZXID ? zxid : time_ms) > q->after;
+    if (q->kind == SEARCH_AFTER_ZXID) return czxid > q->after ? ERR_NO_NODE : 0;
+    return ctime_ms > q->after ? ERR_LAGGED : 0;
 }
 
 static void answer_value(struct conn *c, const struct asked *a)
@@ -195,15 +201,17 @@ static void answer_value(struct conn *c, const struct asked *a)
     struct record r = { 0 };
     int code = 0;
 
-    if (!record_peek(&found, &r) || !record_decode_rest(&r)) {
+    if (!record_peek(&found, &r) || !record_decode_rest(&r) ||
+        (r.kind == RECORD_GAP && a->unchanged_code == 0 && a->mzxid < r.czxid)) {
         code = a->unchanged_code;
         if (!a->is_null) r.old = a->data.len > 0 ? buf_bytes(&a->data) : BYTES_LIT("");
     } else if (!history_read_shows(c->service, &a->read, &r)) {
         code = ERR_NOT_PERMITTED;
     } else if (r.kind > RECORD_DELETE) {
         code = ERR_LAGGED;
-    } else if (r.kind == RECORD_CREATE || is_later(q, r.czxid, r.ctime_ms)) {
-        code = ERR_NO_NODE;
+    } else {
+        code =
+            r.kind == RECORD_CREATE ? ERR_NO_NODE : check_creation(q, r.czxid, r.ctime_ms);
     }
     (void) put_value(conn_out(c), a->msgid, code, r.old, q->zxid);
 }
@@ -262,16 +270,18 @@ static bool refuses_reader(struct buf *out, const struct job *j, struct bytes pa
     return true;
 }
 
-/* For a node that is newer than the moment. `touch` makes it look so without a record. */
-static void note_current(struct asked *a, struct kv_view *view, const struct node *n)
+/* A restore or an import can set `mtime` back, so only the search shows that a node is unchanged
+ * since a time. A later `mtime` indicates a change without a record, unless `touch` has set it. */
+static void note_current(struct asked *a, const struct node *n)
 {
     const struct search *q = &a->read.query.search;
+    const bool may_be_unchanged = q->kind == SEARCH_AFTER_TIME &&
+                                  node_has_history(q->path, n) &&
+                                  ((uint64_t) n->mtime <= q->after || n->life == NODE_TTL);
 
-    a->unchanged_code = is_later(q, n->czxid, (uint64_t) n->ctime) ? ERR_NO_NODE
-                        : q->kind == SEARCH_AFTER_TIME && n->life == NODE_TTL &&
-                                node_has_history(view, q->path, n)
-                            ? 0
-                            : ERR_LAGGED;
+    a->unchanged_code = check_creation(q, n->czxid, (uint64_t) n->ctime);
+    if (a->unchanged_code == 0 && !may_be_unchanged) a->unchanged_code = ERR_LAGGED;
+    a->mzxid = n->mzxid;
     a->is_null = n->data.ptr == NULL;
     if (a->unchanged_code == 0) buf_put_bytes_raw(&a->data, n->data);
 }
@@ -286,9 +296,9 @@ static int start(struct buf *out, const struct job *j, struct asked *a)
 
     if (refuses_reader(out, j, q->path)) return ERR_NOT_PERMITTED;
     if (q->kind != SEARCH_PAGE && node_find(view, q->path, &n)) {
-        if (!is_later(q, n.mzxid, (uint64_t) n.mtime))
+        if (q->kind == SEARCH_AFTER_ZXID && n.mzxid <= q->after)
             return put_value(out, j->id, 0, n.data, driver_zxid(s->driver));
-        note_current(a, view, &n);
+        note_current(a, &n);
     }
     const int code = history_read_start(s, &a->read);
 
