@@ -21,7 +21,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence
 from measure import Pipeline, head, row
 from tidelock import BIN, Cluster, begin, free_port, make_folder, wait_for
 
-KEYS, VALUE = 128, b"x" * 100
+KEYS, VALUE, WAITERS = 128, b"x" * 100, 10
 NUMBERS = itertools.count()
 
 
@@ -100,26 +100,49 @@ PIPELINED: Dict[str, Callable[[int], List[Any]]] = {
     "create": lambda _: ["create", "/bench/%016d" % next(NUMBERS), VALUE],
     "get": lambda _: ["get", key()],
 }
-ROWS = (*PIPELINED, "locks", "handoffs", "zookeeper-set")
+ROWS = (*PIPELINED, "locks", "handoffs", "queues", "zookeeper-set")
+
+
+def acquire(index: int) -> List[Any]:
+    return ["call", "lock.acquire", {"path": "/bench/l-%d" % index}]
 
 
 def lock_and_release(clients: List[Client]) -> int:
-    grants = exchange(clients, 1, lambda i: ["call", "lock.acquire", {"path": "/bench/l-%d" % i}])
+    grants = exchange(clients, 1, acquire)
     exchange(clients, 1, lambda i: ["call", "lock.release", grants[i]["value"]])
     return len(clients)
 
 
 def hand_over(clients: List[Client]) -> int:
     """Each lock is held twice, and its second acquisition has to wait."""
-    def acquire(index: int) -> List[Any]:
-        return ["call", "lock.acquire", {"path": "/bench/l-%d" % index}]
-
     for index, grant in enumerate(exchange(clients, 1, acquire)):
         clients[index].send([acquire(index), ["call", "lock.release", grant["value"]]])
     results = [client.answer()["value"] for client in clients for _ in range(2)]
     grants = [result for result in results if "token" in result]
     exchange(clients, 1, lambda i: ["call", "lock.release", grants[i]])
     return 2 * len(clients)
+
+
+def fill_queues(clients: List[Client]) -> Callable[[int], int]:
+    """Gives each lock a holder and WAITERS waiters. In a round, each of them holds it once."""
+    count = len(clients) // (WAITERS + 1)
+    turns = [clients[i * count:(i + 1) * count] for i in range(WAITERS + 1)]
+    grants = exchange(turns[0], 1, acquire)
+    for waiters in turns[1:]:
+        for index, client in enumerate(waiters):
+            client.send([acquire(index), ["set", key(), VALUE]])
+            client.answer()  # of the set, so the call has its place by now
+
+    def run(rounds: int) -> int:
+        for holders, successors in rounds * list(zip(turns, turns[1:] + turns[:1])):
+            for index, client in enumerate(holders):
+                client.send([["call", "lock.release", grants[index]["value"]], acquire(index)])
+            for client in holders:
+                client.answer()
+            grants[:] = [client.answer() for client in successors]
+        return rounds * len(turns) * count
+
+    return run
 
 
 def set_through_port(address: str, count: int) -> int:
@@ -136,6 +159,8 @@ def prepare(server: Server, name: str) -> Callable[[int], int]:
     clients = [Client(server.address) for _ in range(12 if name in PIPELINED else 100)]
     exchange(clients[:1], 1, lambda _: ["create", "/bench", b""])
     exchange(clients[:1], KEYS, lambda _: ["create", key(), VALUE])
+    if name == "queues":
+        return fill_queues(clients)
     if name not in PIPELINED:
         one_round = lock_and_release if name == "locks" else hand_over
         return lambda rounds: sum(one_round(clients) for _ in range(rounds))
