@@ -19,6 +19,8 @@ struct kv_gaps {
      * these few bytes are at hand, where the places are far away in memory. */
     uint64_t settled[FAMILIES_MAX / 64];
     size_t count; /* of them; while it is 0 nothing is looked up */
+    uint64_t slow[FAMILIES_MAX / 64]; /* the places that gaps_mark_slow() has marked */
+    bool has_slow;
 };
 
 struct kv_gaps *gaps_new(uint64_t seed)
@@ -55,7 +57,9 @@ void gaps_free(struct kv_gaps *g)
 void gaps_clear(struct kv_gaps *g)
 {
     if (g->count > 0) memset(g->settled, 0, sizeof g->settled);
+    if (g->has_slow) memset(g->slow, 0, sizeof g->slow);
     g->count = 0;
+    g->has_slow = false;
 }
 
 size_t gaps_family(struct bytes key)
@@ -82,6 +86,21 @@ static size_t place_of(const struct kv_gaps *g, struct bytes name)
 static struct bytes name_of(struct bytes key)
 {
     return bytes_of(key.ptr, gaps_family(key));
+}
+
+bool gaps_were_slow(const struct kv_gaps *g, struct bytes key)
+{
+    const size_t place = place_of(g, name_of(key));
+
+    return (g->slow[place / 64] >> place % 64 & 1) != 0;
+}
+
+void gaps_mark_slow(struct kv_gaps *g, struct bytes prefix)
+{
+    const size_t place = place_of(g, name_of(prefix));
+
+    g->slow[place / 64] |= UINT64_C(1) << place % 64;
+    g->has_slow = true;
 }
 
 /* What is known where the family of this key has its place, or NULL. It may be of another

@@ -63,6 +63,11 @@ void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_rang
 void gaps_put(struct kv_gaps *g, struct bytes key);
 void gaps_deleted(struct kv_gaps *g, struct bytes key);
 
+/* Whether a seek in the family of the key has been slow, and so may have left a run (runs.h).
+ * Families that meet in one place of the table share the mark. */
+bool gaps_were_slow(const struct kv_gaps *g, struct bytes key);
+void gaps_mark_slow(struct kv_gaps *g, struct bytes prefix);
+
 /* Calls `each` for every gap. */
 typedef void (*gaps_each_fn)(void *ctx, const struct kv_gap *gap);
 void gaps_each(const struct kv_gaps *g, gaps_each_fn each, void *ctx);

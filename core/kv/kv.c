@@ -545,7 +545,9 @@ void kv_overlay_init(struct kv_overlay *o, struct kv_view *below, uint64_t seed)
 
 void kv_overlay_remember(struct kv_overlay *o)
 {
-    if (o->gaps == NULL) o->gaps = gaps_new(o->view.seed);
+    if (o->gaps != NULL) return;
+    seek_forget(o); /* runs.h, R3 */
+    o->gaps = gaps_new(o->view.seed);
     o->keeps_runs = true;
 }
 

@@ -9,7 +9,8 @@
  * a run therefore cost about as much as finding it again, and no more.
  *
  * Invariants: R1 no key lies strictly between the ends of a run. The ends themselves may be keys.
- * R2 runs do not overlap. */
+ * R2 runs do not overlap. R3 a run lies in one family, which the overlay's gaps have marked as slow,
+ * so the new keys of other families need no search. */
 #ifndef CORE_KV_RUNS_H
 #define CORE_KV_RUNS_H
 

@@ -291,16 +291,32 @@ static void index_free(struct kv_overlay **index)
     *index = NULL;
 }
 
-/* What all seeks have cost so far, in deleted keys. */
-static uint64_t effort(const struct kv_overlay *o)
+/* What seeks have cost, in deleted keys: those that were counted, and the worth of their time. */
+struct effort {
+    uint64_t counted, timed;
+};
+
+static struct effort effort_so_far(const struct kv_overlay *o)
 {
     const struct kv_far *far = o->view.far;
 
-    if (far == NULL) return o->marks_passed;
-    return far->deleted + (far->took_us - far->waited_us) / US_OF_A_CREDIT;
+    if (far == NULL) return (struct effort){ .counted = o->marks_passed };
+    return (struct effort){ far->deleted, (far->took_us - far->waited_us) / US_OF_A_CREDIT };
 }
 
-static void learn(const struct kv_search *s, uint64_t cost)
+/* A cold cache or a busy machine also makes one seek slow, and a needless run is split by every new
+ * key. So time alone counts only from the second slow seek in a family. */
+static bool admit_run(const struct kv_search *s, struct effort cost)
+{
+    struct kv_gaps *gaps = s->o->gaps;
+
+    if (cost.counted + cost.timed < RUN_DELETED_MIN && !s->has_met_run) return false;
+    if (gaps == NULL || gaps_were_slow(gaps, s->prefix)) return true;
+    gaps_mark_slow(gaps, s->prefix); /* R3 */
+    return cost.counted >= RUN_DELETED_MIN;
+}
+
+static void learn(const struct kv_search *s, struct effort cost)
 {
     const bool is_forward = s->direction == KV_FORWARD;
     const struct kv_end *low = is_forward ? &s->start : &s->at;
@@ -311,9 +327,9 @@ static void learn(const struct kv_search *s, uint64_t cost)
 
     if (bytes_equal(range.low, range.high)) return;
     if (o->gaps != NULL) gaps_learn(o->gaps, s->prefix, &range);
-    if (cost < RUN_DELETED_MIN && !s->has_met_run) return;
+    if (!admit_run(s, cost)) return;
     if (o->runs == NULL) o->runs = index_new(o);
-    runs_add(o->runs, (struct kv_run){ .low = range.low, .high = range.high, .credit = cost });
+    runs_add(o->runs, (struct kv_run){ range.low, range.high, cost.counted + cost.timed });
 }
 
 /* `gap`, or NULL, is the one in which it begins. */
@@ -323,7 +339,7 @@ static enum merge_end search(struct kv_search *s, struct bytes from, struct kv_g
     const struct kv_end *behind = gap == NULL                  ? NULL
                                   : s->direction == KV_FORWARD ? &gap->low
                                                                : &gap->high;
-    const uint64_t before = effort(s->o);
+    const struct effort before = effort_so_far(s->o);
     enum merge_end end;
 
     if (behind == NULL) end_set(&s->start, from, KV_END_UNKNOWN);
@@ -332,8 +348,11 @@ static enum merge_end search(struct kv_search *s, struct bytes from, struct kv_g
     do end = advance(s, key);
     while (end == MERGE_NONE_WITHIN &&
            (s->limit.ptr == NULL || is_beyond(s->limit, buf_bytes(&s->at.key), s->direction)));
+    const struct effort after = effort_so_far(s->o);
     /* A paused seek must not lose its progress, however little that is. */
-    learn(s, effort(s->o) - before + (end == MERGE_PAUSED ? RUN_DELETED_MIN : 0));
+    const uint64_t bonus = end == MERGE_PAUSED ? RUN_DELETED_MIN : 0;
+
+    learn(s, (struct effort){ after.counted - before.counted + bonus, after.timed - before.timed });
     buf_clear(key);
     if (end == MERGE_FOUND || end == MERGE_PAUSED) buf_put_bytes_raw(key, buf_bytes(&s->at.key));
     buf_fini(&s->start.key);
@@ -404,9 +423,14 @@ bool overlay_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
     return end == MERGE_FOUND || end == MERGE_PAUSED;
 }
 
+static bool may_lie_in_run(const struct kv_overlay *o, struct bytes key)
+{
+    return o->runs != NULL && (o->gaps == NULL || gaps_were_slow(o->gaps, key)); /* R3 */
+}
+
 void seek_note(struct kv_overlay *o, struct bytes key, bool there)
 {
-    if (o->runs != NULL && there) runs_split(o->runs, key);
+    if (there && may_lie_in_run(o, key)) runs_split(o->runs, key);
     if (o->gaps == NULL) return;
     if (o->quota_keys != NULL && is_of_quota(key)) {
         if (there) kv_put(o->quota_keys, key, BYTES_LIT(""), 0);
@@ -460,6 +484,7 @@ static void check_runs(struct kv_overlay *o)
 
     for (; runs_next(o->runs, end, KV_FORWARD, &run); end = run.high) {
         CHECK(bytes_cmp(end, run.low) <= 0); /* R2 */
+        CHECK(may_lie_in_run(o, run.low)); /* R3 */
         check_empty(o, run.low, run.high);
     }
 }

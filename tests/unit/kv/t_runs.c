@@ -137,6 +137,54 @@ static void new_keys_split_a_run_only_as_often_as_it_had_deleted_keys(void)
     end();
 }
 
+/* An empty view in which every seek takes a millisecond. */
+static bool slow_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                      enum kv_direction direction, struct buf *key)
+{
+    (void) prefix, (void) from, (void) direction, (void) key;
+    v->far->took_us += 1000;
+    return false;
+}
+
+static bool get_nothing(struct kv_view *v, struct bytes key, uint64_t hash,
+                        struct bytes *value)
+{
+    (void) v, (void) key, (void) hash, (void) value;
+    return false;
+}
+
+static void time_alone_leaves_a_run_only_from_the_second_slow_seek(void)
+{
+    struct kv_far far = { 0 };
+    struct kv_view slow = {
+        .seed = seed, .get = get_nothing, .seek = slow_seek, .far = &far
+    };
+
+    kv_overlay_init(&top, &slow, seed);
+    kv_overlay_remember(&top);
+    IS(seek(20, KV_FORWARD), NONE);
+    OK(top.runs == NULL);
+    IS(seek(10, KV_FORWARD), NONE);
+    OK(top.runs != NULL);
+    put(&top, 15);
+    IS(seek(10, KV_FORWARD), 15);
+    kv_overlay_check(&top);
+    kv_overlay_fini(&top);
+}
+
+static void a_run_that_is_older_than_the_cache_hides_no_new_key(void)
+{
+    begin();
+    kv_overlay_stop_remembering(&top);
+    top.keeps_runs = true;
+    drop(1, 100);
+    IS(seek(0, KV_FORWARD), 101);
+    kv_overlay_remember(&top);
+    put(&top, 50);
+    IS(seek(0, KV_FORWARD), 50);
+    end();
+}
+
 static void the_runs_take_bounded_memory(void)
 {
     enum { MANY = 100000 };
@@ -184,6 +232,8 @@ int main(void)
     TEST(keys_that_come_and_go_in_a_run_do_not_make_it_unknown);
     TEST(a_transaction_drains_a_queue_without_a_cache);
     TEST(new_keys_split_a_run_only_as_often_as_it_had_deleted_keys);
+    TEST(time_alone_leaves_a_run_only_from_the_second_slow_seek);
+    TEST(a_run_that_is_older_than_the_cache_hides_no_new_key);
     TEST(the_runs_take_bounded_memory);
     TEST(a_storm_agrees_with_an_array);
     buf_fini(&found);
