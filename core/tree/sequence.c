@@ -7,6 +7,17 @@
 #include "core/tree/tx_inside.h"
 #include "core/tree/tx_meter.h"
 
+void sequence_put(struct buf *out, uint64_t number)
+{
+    char digits[20];
+    size_t at = sizeof digits;
+
+    memset(digits, '0', sizeof digits);
+    for (; number > 0; number /= 10) digits[--at] = (char) ('0' + number % 10);
+    if (at > sizeof digits - SEQUENCE_DIGITS) at = sizeof digits - SEQUENCE_DIGITS;
+    buf_put(out, digits + at, sizeof digits - at);
+}
+
 /* The op is a touch only in its encoding, so it must not require a touch's permission. */
 void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
 {

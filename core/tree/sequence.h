@@ -12,6 +12,11 @@
 /* A client cannot raise a counter beyond ten digits, where names no longer sort. */
 #define SEQUENCE_RAISE_MAX UINT64_C(9999999999)
 
+enum { SEQUENCE_DIGITS = 10 }; /* of a sequential name, at least */
+
+/* Appends the number as it stands in a sequential name. */
+void sequence_put(struct buf *out, uint64_t number);
+
 /* Raises the counter of `path` to `next` if it is lower. Requires the permission to create
  * there. ERR_NO_NODE, ERR_EPHEMERAL_PARENT, ERR_TOO_LARGE. */
 int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next);

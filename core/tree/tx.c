@@ -295,7 +295,6 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
                         struct buf *created)
 {
     struct node parent = { 0 };
-    char number[24];
     int err;
 
     buf_clear(created);
@@ -313,11 +312,10 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     if (err != 0) return err;
     MAYBE(tx_find(t, path_parent(buf_bytes(created)), &parent)); /* else the first number */
     created->len = path.len;
-    snprintf(number, sizeof number, "%010llu", (unsigned long long) parent.created);
-    buf_put_bytes_raw(created, bytes_str(number));
+    sequence_put(created, parent.created);
     err = tx_check_writable(t, PERMISSION_CREATE, buf_bytes(created));
     if (err != 0 || parent.created <= SEQUENCE_RAISE_MAX) return err;
-    return tx_check_sorts_last(t, buf_bytes(created), strlen(number));
+    return tx_check_sorts_last(t, buf_bytes(created), created->len - path.len);
 }
 
 /* A session whose end has begun has a timeout of 0, after the version byte (core/session/session.h). */

@@ -3,6 +3,7 @@
 #include <lauxlib.h>
 
 #include "core/tree/path.h"
+#include "core/tree/sequence.h"
 #include "lua/api/tx_inside.h"
 #include "core/tree/zookeeper_locks.h"
 #include "lua/sandbox/fault.h"
@@ -81,7 +82,7 @@ static const struct reserved_name {
 };
 #define RESERVED_NAMES_END (RESERVED_NAMES + sizeof RESERVED_NAMES / sizeof *RESERVED_NAMES)
 
-static bool is_reserved_as(struct bytes name, const struct reserved_name *r)
+static inline bool is_reserved_as(struct bytes name, const struct reserved_name *r)
 {
     return name.len == r->len && name.ptr[0] == (uint8_t) r->name[0] &&
            memcmp(name.ptr, r->name, r->len) == 0;
@@ -175,14 +176,28 @@ static bool find_numbered(const struct subject *s, const char *directory,
     return is_found;
 }
 
+/* The path of `queue` is in run->other. */
+static bool newest_waiter_has(struct tx_run *run, const struct node *queue,
+                              const char *pattern)
+{
+    struct node entry;
+
+    path_join(&run->name, buf_bytes(&run->other), BYTES_LIT(""));
+    sequence_put(&run->name, queue->created - 1);
+    return node_find(&run->tx->over.view, buf_bytes(&run->name), &entry) &&
+           entry.owner != 0 && matches(entry.data, pattern);
+}
+
 /* A call can wait for a lock that has no holder (during the lock delay), and for a queue that has
- * no items. The data of its queue entry then identifies the recipe. */
-static bool first_waiter_has(const struct subject *s, const char *pattern)
+ * no items. The data of its queue entry then identifies the recipe. The newest entry is tried
+ * before the first one, because finding it needs no seek. */
+static bool has_waiter(const struct subject *s, const char *pattern)
 {
     struct tx_run *run = s->run;
     struct node entry;
 
     if (!read_child(s, "queue", &entry) || entry.children == 0) return false;
+    if (newest_waiter_has(run, &entry, pattern)) return true;
     if (line_find_first(&run->tx->over.view, buf_bytes(&run->other), &entry, &run->name) &&
         entry.owner != 0)
         return matches(entry.data, pattern);
@@ -195,7 +210,7 @@ static bool is_lock(const struct subject *s)
 
     if (read_child(s, "holder", &holder) && (holder.owner != 0 || holder.life == NODE_TTL))
         return true;
-    return first_waiter_has(s, "s#-#") && !has_child(s, "leader");
+    return has_waiter(s, "s#-#") && !has_child(s, "leader");
 }
 
 static bool is_queue(const struct subject *s)
@@ -205,7 +220,7 @@ static bool is_queue(const struct subject *s)
     return find_numbered(s, "items", "#-#", false, &item) ||
            find_numbered(s, "claimed", "#-#", false, &item) ||
            (read_child(s, ".meta/ids", &item) && item.children > 0) ||
-           (first_waiter_has(s, "queue") && !has_child(s, "leader"));
+           (has_waiter(s, "queue") && !has_child(s, "leader"));
 }
 
 static bool is_of_kind(const struct subject *s, enum recipe_kind kind)
@@ -244,11 +259,22 @@ static bool is_of_kind(const struct subject *s, enum recipe_kind kind)
     return false;
 }
 
+/* Every component of every path is tested. Unrolled, the loop compares with constants. */
+static bool is_reserved(struct bytes name)
+{
+#pragma GCC unroll 32
+    for (size_t i = 0; i < sizeof RESERVED_NAMES / sizeof *RESERVED_NAMES; i++) {
+        if (is_reserved_as(name, &RESERVED_NAMES[i])) return true;
+    }
+    return false;
+}
+
 static enum recipe_kind reserver_of(lua_State *L, struct tx_run *run, struct bytes path)
 {
     const struct bytes name = path_name(path);
     struct subject parent;
 
+    if (!is_reserved(name)) return NO_KIND;
     for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
         if (!is_reserved_as(name, r)) continue;
         tx_charge_read(L, run, TX_READ_FUEL);

@@ -9,13 +9,12 @@
  * Both directories are transient (core/tree/transient.h), and the paths of other locks may run
  * through them. Only an ephemeral node whose name starts with ten digits is a place. If another
  * lock has taken the next number as its name, the place gets a suffix: 0000000042+. */
-#include <inttypes.h>
 #include <lauxlib.h>
-#include <stdio.h>
 
 #include "core/base/errors.h"
 #include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
+#include "core/tree/sequence.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
@@ -23,7 +22,6 @@
 #include "lua/api/tx_inside.h"
 
 enum { AT_PATH = 2, AT_DATA }; /* on the stack of each function here */
-enum { PLACE_DIGITS = 10 };
 
 static void put_below(struct buf *out, struct bytes path, const char *directory)
 {
@@ -66,7 +64,7 @@ static bool has_number(struct bytes name)
     size_t digits = 0;
 
     while (digits < name.len && name.ptr[digits] >= '0' && name.ptr[digits] <= '9') digits++;
-    return digits >= PLACE_DIGITS;
+    return digits >= SEQUENCE_DIGITS;
 }
 
 static uint64_t children_of(struct tx_run *run, struct bytes directory)
@@ -154,15 +152,20 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
 
 /* --- neighbours --- */
 
-/* Whether the child of `queue` with this name is a place. Its path is left in run->other. */
-static bool is_place(lua_State *L, struct tx_run *run, struct bytes queue, struct bytes name)
+static bool other_is_ephemeral(lua_State *L, struct tx_run *run)
 {
     struct node n;
 
-    if (!has_number(name)) return false;
-    path_join(&run->other, queue, name);
     tx_charge_read(L, run, TX_READ_FUEL);
     return tx_read(run->tx, buf_bytes(&run->other), &n) && n.owner != 0;
+}
+
+/* Whether the child of `queue` with this name is a place. Its path is left in run->other. */
+static bool is_place(lua_State *L, struct tx_run *run, struct bytes queue, struct bytes name)
+{
+    if (!has_number(name)) return false;
+    path_join(&run->other, queue, name);
+    return other_is_ephemeral(L, run);
 }
 
 /* Moves run->name to the next place in that direction, and leaves its path in run->other. Names
@@ -193,21 +196,26 @@ static void push_previous(lua_State *L, struct tx_run *run, struct bytes queue, 
     else lua_pushnil(L);
 }
 
-/* A queue's children are known if all of its newest numbers are taken, one for each child. */
+static void put_numbered(struct buf *out, struct bytes queue, uint64_t number)
+{
+    put_below(out, queue, "/");
+    sequence_put(out, number);
+}
+
+/* A queue's children are known if all of its newest numbers are taken, one for each child. The
+ * lookups of this many cost less than a seek, which first sorts the recent changes. */
 bool line_find_first(struct kv_view *v, struct bytes queue, struct node *node, struct buf *path)
 {
-    enum { CHILDREN_MAX = 4 };
+    enum { CHILDREN_MAX = 24 };
     const uint64_t children = node->children, created = node->created;
 
     if (children == 0 || children > CHILDREN_MAX || children > created || created > UINT32_MAX) {
         return false;
     }
+    put_below(path, queue, "/");
     for (uint64_t i = 1; i <= children; i++) {
-        uint64_t number = created - i;
-        char name[PLACE_DIGITS];
-
-        for (size_t at = sizeof name; at > 0; number /= 10) name[--at] = (char) ('0' + number % 10);
-        path_join(path, queue, bytes_of(name, sizeof name));
+        path->len = queue.len + 1;
+        sequence_put(path, created - i);
         if (!node_find(v, buf_bytes(path), node)) return false;
     }
     return true;
@@ -217,10 +225,8 @@ bool line_find_first(struct kv_view *v, struct bytes queue, struct node *node, s
 static bool push_numbered(lua_State *L, struct tx_run *run, struct bytes queue,
                           uint64_t number)
 {
-    char name[24];
-
-    snprintf(name, sizeof name, "%010" PRIu64, number);
-    if (!is_place(L, run, queue, bytes_str(name))) return false;
+    put_numbered(&run->other, queue, number);
+    if (!other_is_ephemeral(L, run)) return false;
     text_push(L, buf_bytes(&run->other));
     return true;
 }
@@ -264,18 +270,17 @@ static void push_before(lua_State *L, struct tx_run *run, struct bytes place)
 {
     const struct bytes queue = path_parent(place);
     uint64_t number;
+    const bool has_previous = read_number(path_name(place), &number);
     struct node n;
 
-    if (tx_read(run->tx, queue, &n) && line_find_first(&run->tx->over.view, queue, &n, &run->other) &&
+    if (tx_read(run->tx, queue, &n) && number + n.children == n.created &&
+        line_find_first(&run->tx->over.view, queue, &n, &run->other) &&
         bytes_equal(buf_bytes(&run->other), place)) {
         tx_charge_read(L, run, 2 * TX_READ_FUEL);
         lua_pushnil(L);
         return;
     }
-    if (read_number(path_name(place), &number) &&
-        push_numbered(L, run, queue, number - 1)) {
-        return;
-    }
+    if (has_previous && push_numbered(L, run, queue, number - 1)) return;
     if (is_first(L, run, queue, place)) {
         lua_pushnil(L);
         return;
@@ -359,11 +364,9 @@ static int create_place(struct tx_run *run, struct tx *t, struct bytes queue, st
     enum { SUFFIXES_MAX = 16 };
     int err = tx_create(t, queue, data, flags | TX_SEQUENTIAL, &run->name);
     struct node n;
-    char name[24];
 
     if (err != ERR_NODE_EXISTS || !tx_read(t, bytes_of(queue.ptr, queue.len - 1), &n)) return err;
-    snprintf(name, sizeof name, "%010" PRIu64, n.created);
-    put_below(&run->other, queue, name);
+    put_numbered(&run->other, bytes_of(queue.ptr, queue.len - 1), n.created);
     for (int i = 0; i < SUFFIXES_MAX && err == ERR_NODE_EXISTS; i++) {
         buf_put_u8(&run->other, '+');
         err = tx_create(t, buf_bytes(&run->other), data, flags, &run->name);

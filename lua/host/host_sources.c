@@ -38,6 +38,7 @@ static bool find_kept(struct tx *t, uint64_t began, const struct buf *directory,
     char after[24];
     bool found;
 
+    if (!tx_read(t, buf_bytes(directory), n)) return false; /* as for a built-in recipe */
     snprintf(after, sizeof after, "%020llu", (unsigned long long)began + 1);
     found = tx_child_next(t, buf_bytes(directory), bytes_str(after), KV_BACKWARD, &name);
     if (found) {
