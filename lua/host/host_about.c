@@ -89,6 +89,37 @@ void about_load_library(lua_State *L)
     lua_replace(L, library);
 }
 
+static void cache_name(lua_State *L, const char *name)
+{
+    lua_pushstring(L, name);
+    lua_pop(L, 1);
+}
+
+/* Lua caches the strings that C code names, by their address. Restoring the heap also restores that
+ * cache, so every run would miss it for the names that the host looks up in a grant. */
+void about_cache_names(lua_State *L)
+{
+    static const char *const names[] = { "path",      "paths", "token", "release",
+                                         "remaining", "data",  "try" };
+    const struct recipe_state *s = state_of(L);
+
+    for (uint32_t i = 0; i < s->declared.count && i < FREE_FUNCTIONS; i++) {
+        const struct schema_function *f =
+            schema_function_at(&s->schema, s->declared.first + i);
+        const struct schema_type *result = schema_type_at(&s->schema, f->result);
+
+        if (!f->grant.is_declared) continue;
+        for (size_t k = 0; k < sizeof names / sizeof *names; k++) cache_name(L, names[k]);
+        cache_name(L, schema_name(&s->schema, f->grant.release));
+        for (uint32_t k = 0; result->kind == SCHEMA_RECORD && k < result->parts.count;
+             k++) {
+            cache_name(
+                L, schema_name(&s->schema,
+                               schema_type_at(&s->schema, result->parts.first + k)->name));
+        }
+    }
+}
+
 /* --- runs --- */
 
 void about_check_args(lua_State *L, struct tx_run *run, int index)

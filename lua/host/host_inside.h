@@ -207,6 +207,8 @@ void recipe_state_push_module(lua_State *L);
 void about_load(lua_State *L);
 /* The same for a library, which it replaces by one whose functions check their arguments. */
 void about_load_library(lua_State *L);
+/* Call last before the state is kept. It only makes runs faster. */
+void about_cache_names(lua_State *L);
 void about_check_args(lua_State *L, struct tx_run *run, int index);
 void about_convert_result(lua_State *L, const struct script_call *call); /* on top */
 /* Call after a run. Replaces an outcome that the function has not declared by an error. */

@@ -21,7 +21,7 @@ enum {
     SPARE_MEMORY_MAX = 256 << 10, /* a larger recipe needs its garbage collected after loading */
 };
 
-static const char MODULE; /* its address is the registry's name for what the recipe returned */
+enum { MODULE = LUA_RIDX_LAST + 1 }; /* the registry's key for what the recipe returned */
 
 void recipe_state_close(struct recipe_state *s)
 {
@@ -230,7 +230,7 @@ static int run_chunk(lua_State *L)
                     lua_typename(L, lua_type(L, -1)));
     }
     about_load(L);
-    lua_rawsetp(L, LUA_REGISTRYINDEX, &MODULE);
+    lua_rawseti(L, LUA_REGISTRYINDEX, MODULE);
     s->has_cancel = run_has_function(L, BYTES_LIT("cancel"));
     lua_settop(L, 0);
     return 0;
@@ -247,6 +247,7 @@ static int load(lua_State *L)
     lua_gc(L, LUA_GCCOLLECT);
     /* The collection shrinks the stack, which every run would have to grow again. */
     MAYBE(lua_checkstack(L, RUN_STACK_SLOTS));
+    if (s != NULL) about_cache_names(L);
     return 0;
 }
 
@@ -385,5 +386,5 @@ struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
 
 void recipe_state_push_module(lua_State *L)
 {
-    lua_rawgetp(L, LUA_REGISTRYINDEX, &MODULE);
+    lua_rawgeti(L, LUA_REGISTRYINDEX, MODULE);
 }

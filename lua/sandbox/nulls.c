@@ -65,7 +65,7 @@ bool nulls_add_member(lua_State *L, int map)
         return false;
     }
     if (!lua_isnil(L, value)) {
-        lua_settop(L, value);
+        if (has_nulls) lua_pop(L, 1);
         lua_rawset(L, map);
         return true;
     }
