@@ -4,6 +4,7 @@
 -- Tree      <path>  the number, in decimal
 -- Invariant N1  Every add that is answered is in the number, once.
 --           N2  Within the bounds that a call gives, or it is refused and adds nothing.
+-- Liveness  A waiting call runs again only when its number is reached, however many wait.
 
 local counter <const> = {}
 counter.about = { _declarations = 1, _doc = "An atomic counter." }
@@ -117,7 +118,7 @@ function counter.wait(tx, args)
   tx:check_kind(args.path, "counter")
   local value <const> = read(tx, args.path)
   if value >= args.at_least then return { value = value } end
-  return tx:wait(args.path)
+  return tx:wait { number = args.path, at_least = args.at_least }
 end
 
 return counter

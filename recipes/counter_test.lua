@@ -38,6 +38,58 @@ test("who waits for a number is answered when it is reached, not before", functi
   t:equal(waiting:value(), { value = 2 })
 end)
 
+local function runs(t, change)
+  local before <const> = t:runs()
+  change()
+  return t:runs() - before
+end
+
+test("a write runs only the waiting calls whose number it reaches", function(t)
+  t:call("counter.set", { path = "/c", value = -9 })
+  local waiting <const> = {}
+  for i, number in ipairs { 5, -3, 5, 100, math.maxinteger } do
+    waiting[i] = t:session():start("counter.wait", { path = "/c", at_least = number })
+  end
+  t:equal(runs(t, function() t:set("/c", "-4") end), 0)
+  t:equal(runs(t, function() t:set("/c", "-3") end), 1)
+  t:equal(runs(t, function() t:call("counter.add", { path = "/c", by = 7 }) end), 1)
+  t:equal(runs(t, function() t:set("/c", "99") end), 2)
+  t:equal({ waiting[1]:value(), waiting[2]:value(), waiting[3]:value() },
+          { { value = 99 }, { value = -3 }, { value = 99 } })
+  t:call("counter.set", { path = "/c", value = math.maxinteger })
+  t:equal({ waiting[4]:value().value, waiting[5]:value().value }, { math.maxinteger, math.maxinteger })
+end)
+
+test("a waiting call notices a deletion, and data that is no number", function(t)
+  t:call("counter.set", { path = "/c", value = -2 })
+  local zero <const> = t:session():start("counter.wait", { path = "/c", at_least = 0 })
+  local nine <const> = t:session():start("counter.wait", { path = "/c", at_least = 9 })
+  t:delete("/c")
+  t:equal(zero:value(), { value = 0 })
+  t:call("counter.add", { path = "/c" })
+  t:set("/c", "1x")
+  t:refused(nine, "is not a counter")
+end)
+
+test("each write of a transaction can wake a call, also beside calls that wait for any change", function(t)
+  t:create("/tidelock/recipes/own", [[return {
+    add = function(tx) for _ = 1, 3 do tx:call("counter.add", { path = "/c" }) end end,
+    change = function(tx, old) return tx:get("/c") ~= old or tx:wait("/c", { number = "/c", at_least = 50 }) end,
+    wrong = function(tx, options) return tx:wait("/c", options) end,
+  }]], { parents = true })
+  t:call("counter.add", { path = "/c" })
+  local two <const> = t:session():start("counter.wait", { path = "/c", at_least = 2 })
+  local four <const> = t:session():start("counter.wait", { path = "/c", at_least = 4 })
+  t:call("own.add")
+  t:equal({ two:value(), four:value() }, { { value = 4 }, { value = 4 } })
+  local later <const> = t:session():start("counter.wait", { path = "/c", at_least = 9 })
+  local any <const> = t:session():start("own.change", "4")
+  t:set("/c", "5")
+  t:equal({ any:value(), later:waits() }, { true, true })
+  t:refused(t:session():start("own.wrong", { at_least = 1 }), "needs `number`")
+  t:refused(t:session():start("own.wrong", { number = "/c", below = "1" }), "must be an integer")
+end)
+
 test("what is no number, or no argument, is refused with a reason", function(t)
   t:create("/text", "four")
   t:refused(t:start("counter.add", { path = "/text" }), "/text is not a counter: the node has other data")

@@ -8,7 +8,8 @@
 --               the path, so that more percent only adds members.
 --           O2  When it is finished, the new value is a version of the configuration.
 --           O3  What a write of <path> would be refused for is not rolled out either.
--- Liveness  Who follows waits for <path> and <path>/.rollout only.
+-- Liveness  Who follows waits for <path> and <path>/.rollout only. A new percentage wakes only the
+--           members that it adds or removes.
 
 local rollout <const> = {}
 rollout.about = { _declarations = 1, _doc = "Gradual rollout of a configuration value." }
@@ -24,8 +25,9 @@ local function hash(text)
   return h ~ (h >> 15)
 end
 
-local function is_chosen(path, member, percent)
-  return hash(member .. "\0" .. path) % 100 < percent
+-- The lowest percentage that includes the member.
+local function threshold_of(path, member)
+  return hash(member .. "\0" .. path) % 100 + 1
 end
 
 local function staged(path) return path .. "/.rollout" end
@@ -154,9 +156,9 @@ local function staged_value(tx, path, data)
            after = 2 * stat.czxid + 1 }
 end
 
-local function value_for(tx, path, member)
+local function value_for(tx, path, threshold)
   local percent <const>, data <const> = read(tx, path)
-  if percent and is_chosen(path, member, percent) then
+  if percent and percent >= threshold then
     return staged_value(tx, path, data)
   end
   local found <const> = tx:call("config.get", { path = path }) or {}
@@ -185,13 +187,15 @@ rollout.about.get = {
     time = "integer?",
     size = "natural?",
     session = "integer?",
+    user = "string?",
   },
 }
 function rollout.get(tx, args)
   tx:check_kind(args.path, "config")
-  local found <const> = value_for(tx, args.path, args.member)
+  local threshold <const> = threshold_of(args.path, args.member)
+  local found <const> = value_for(tx, args.path, threshold)
   if args.after and (found.after == 0 or found.after == args.after) then
-    return tx:wait(args.path, staged(args.path))
+    return tx:wait(args.path, { number = staged(args.path), [found.new and "below" or "at_least"] = threshold })
   end
   return found
 end

@@ -87,6 +87,27 @@ test("a member that follows hears of each value that it is to use, and of no oth
   t:equal(tells(function() t:set("/c", "by hand") end), "by hand")
 end)
 
+test("a new percentage runs only the calls of the members that it adds or removes", function(t)
+  start(t, 50)
+  local calls <const>, had <const>, s <const>, percent = {}, {}, t:session(), 50
+  for _, step in ipairs { 1, 1, -1, -1, -1, 10, -59, 100 } do
+    for i = 1, 200 do
+      if not calls[i] then
+        had[i] = get(t, "host-" .. i)
+        calls[i] = s:start("rollout.get", { path = "/c", member = "host-" .. i, after = had[i].after })
+      end
+    end
+    local before <const>, moved = t:runs(), 0
+    percent = t:call("rollout.widen", { path = "/c", percent = percent + step }).percent
+    local runs <const> = t:runs() - before
+    for i = 1, 200 do
+      t:equal(calls[i]:waits(), get(t, "host-" .. i).new == had[i].new)
+      if not calls[i]:waits() then calls[i], moved = nil, moved + 1 end
+    end
+    t:equal(runs, 1 + moved)
+  end
+end)
+
 local NUMBERS_ONLY <const> = [[
   local r <const> = { on = { { path = "/**", validate = "_check" } } }
   function r._check(tx, event)

@@ -174,9 +174,35 @@ static inline void script_wait_put_deletion(struct buf *paths, struct bytes path
     buf_put_u8(paths, '/');
 }
 
-/* The path that an entry of `paths` names. It is shorter than the entry if only its deletion counts. */
+/* A wait sleeps through a write whose first word is an integer from `below` to `at_least` - 1. */
+struct script_bounds {
+    int64_t below, at_least;
+};
+
+/* Appends a path with bounds. A zero byte, with which no path begins, and the bounds precede it. */
+static inline void script_wait_put_number(struct buf *paths, struct bytes path, struct script_bounds b)
+{
+    buf_put_uint(paths, path.len + sizeof b + 2);
+    buf_put_u8(paths, 0);
+    buf_put(paths, &b, sizeof b);
+    buf_put_bytes_raw(paths, path);
+}
+
+/* Removes the bounds from an entry of `paths`. Without any, they are zero and include no number. */
+static inline struct script_bounds script_wait_take_bounds(struct bytes *entry)
+{
+    struct script_bounds b = { 0 };
+
+    if (entry->len <= sizeof b + 1 || entry->ptr[0] != 0) return b;
+    memcpy(&b, entry->ptr + 1, sizeof b);
+    *entry = bytes_of(entry->ptr + 1 + sizeof b, entry->len - 1 - sizeof b);
+    return b;
+}
+
+/* The path that an entry of `paths` names, without the marks above. */
 static inline struct bytes script_wait_path(struct bytes entry)
 {
+    (void) script_wait_take_bounds(&entry);
     return bytes_of(entry.ptr, entry.len - (entry.len > 1 && entry.ptr[entry.len - 1] == '/'));
 }
 

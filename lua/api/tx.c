@@ -457,17 +457,46 @@ static int tx_object_fail(lua_State *L)
     fault_refuse(L, 3, lua_gettop(L));
 }
 
+enum { WAIT_WITHIN, WAIT_DELETED, WAIT_NUMBER, WAIT_BELOW, WAIT_AT_LEAST };
+
+static int64_t option_bound(lua_State *L, const struct tx_options *o, unsigned i, int64_t otherwise)
+{
+    if (!has_bit(o->given, i)) return otherwise;
+    if (!has_bit(o->is_integer, i) || !has_bit(o->given, WAIT_NUMBER)) {
+        fault_raise(L, ERR_BAD_OPTION, "the option `%s` must be an integer, and needs `number`",
+                    o->names[i]);
+    }
+    return o->integers[i];
+}
+
+/* The options are on top of the stack. A wake-up reveals something of the node's data, so it is read. */
+static void take_number(lua_State *L, struct tx_run *run, const struct tx_options *o)
+{
+    const struct script_bounds bounds = { option_bound(L, o, WAIT_BELOW, INT64_MIN),
+                                          option_bound(L, o, WAIT_AT_LEAST, INT64_MAX) };
+    struct node n;
+
+    if (!has_bit(o->given, WAIT_NUMBER)) return;
+    lua_getfield(L, -1, "number");
+    const struct bytes path = tx_path_at(L, lua_gettop(L));
+
+    tx_charge_read(L, run, TX_READ_FUEL);
+    (void) tx_read(run->tx, path, &n);
+    script_wait_put_number(&run->out->paths, path, bounds);
+    lua_pop(L, 1);
+}
+
 /* The last argument may be a table of the options `names`, which is taken off. A list of paths
- * stays, and is refused as no string. Returns `within`, and adds `deleted` to the paths. */
+ * stays, and is refused as no string. Returns `within`, and adds `deleted` and `number` to the paths. */
 static uint64_t take_options(lua_State *L, struct tx_run *run, const char *const names[])
 {
-    enum { WITHIN }; /* the first of `names` */
     struct tx_options o;
 
     if (!lua_istable(L, -1) || lua_rawlen(L, -1) > 0) return 0;
     read_options(L, lua_gettop(L), names, &o);
-    const uint64_t ms = option_ms(L, &o, WITHIN);
+    const uint64_t ms = option_ms(L, &o, WAIT_WITHIN);
 
+    take_number(L, run, &o);
     if (lua_getfield(L, -1, "deleted") != LUA_TNIL) {
         script_wait_put_deletion(&run->out->paths, tx_path_at(L, lua_gettop(L)));
     }
@@ -498,7 +527,7 @@ static struct script_result *begin_wait(lua_State *L, const char *what,
 
 static int tx_object_wait(lua_State *L)
 {
-    static const char *const options[] = { "within", "deleted", NULL };
+    static const char *const options[] = { "within", "deleted", "number", "below", "at_least", NULL };
     struct script_result *out = begin_wait(L, "wait", options);
 
     for (int i = 2; i <= lua_gettop(L); i++) buf_put_bytes(&out->paths, tx_path_at(L, i));

@@ -88,7 +88,8 @@
  *     tx:wait(path, ... [, {within}])  `return tx:wait(...)`: commit, and run me again when
  *                          one of these changes; without a path, when anything that I read
  *                          does; within so many ms (10 or more) in any case. With
- *                          {deleted = path}, also when that node is deleted
+ *                          {deleted = path}, also when that node is deleted. With {number = path,
+ *                          at_least, below}, when it changes, except to a number between these
  *     tx:wait_gone(path, ...)  the same, when none of these is there any more: to stand in
  *                          a queue, without a run for each step on. A nil is passed over
  *

@@ -53,8 +53,11 @@ BUGS = [
      "== tx.session then end"),
     ("latch", "waiters miss the deletion", ", { deleted = args.path })", ")"),
     ("counter", "waiters watch the wrong node",
-     "tx:wait(args.path)",
-     'tx:wait(args.path .. "/value")'),
+     "number = args.path,",
+     'number = args.path .. "/value",'),
+    ("counter", "waiters sleep through their number",
+     "at_least = args.at_least }",
+     "at_least = args.at_least + 1 }"),
     ("id", "a lease outlives its session",
      "tx:grant(lease_of(args.path, number), nil, NO_DELAY)",
      "{ path = tx:create(lease_of(args.path, number), nil, { parents = true }), token = tx.zxid }"),
@@ -77,8 +80,9 @@ BUGS = [
      "skipped and newest or after + 1, newest)",
      "newest, newest)"),
     ("rollout", "members miss a change of the rollout",
-     "tx:wait(args.path, staged(args.path))",
-     "tx:wait(args.path)"),
+     "number = staged(args.path),",
+     'number = args.path .. "/other",'),
+    ("rollout", "members miss their removal", 'found.new and "below" or "at_least"', '"at_least"'),
 ]
 
 

@@ -27,6 +27,9 @@ struct call_watch_path {
     struct list waiters;
     struct list by_waking; /* linked while calls from before `wake` remain */
     uint64_t wake;       /* the latest of r->calls->wakes that has visited them */
+    uint64_t compared;   /* likewise the latest that has compared a number with their bounds */
+    struct script_bounds bounds; /* within those of each waiter */
+    bool has_bounds;             /* some waiter has had any */
     struct bytes path;   /* the bytes that follow this struct */
 };
 
@@ -34,7 +37,10 @@ struct call_watch {
     struct list by_path, by_call;
     struct call_watch_path *at;
     struct parked_call *call;
+    struct script_bounds bounds;
 };
+
+static const struct script_bounds ALL_NUMBERS = { INT64_MIN, INT64_MAX };
 
 enum { WATCH_BYTES = sizeof(struct call_watch) + MALLOC_BYTES };
 
@@ -69,21 +75,41 @@ static struct call_watch_path *path_make(struct resolver *r, struct bytes path)
     at = mem_alloc(sizeof *at + path.len);
     memcpy(at + 1, path.ptr, path.len);
     at->path = bytes_of(at + 1, path.len);
-    at->wake = 0;
+    at->wake = at->compared = 0;
+    at->bounds = ALL_NUMBERS;
+    at->has_bounds = false;
     list_init(&at->waiters);
     list_init(&at->by_waking);
     table_add(&r->calls->watch_paths, &at->link, hash_keyed(path, r->seed));
     return at;
 }
 
+static bool bounds_include(struct script_bounds b, int64_t number)
+{
+    return b.below <= number && number < b.at_least;
+}
+
+static void bounds_narrow(struct script_bounds *b, struct script_bounds to)
+{
+    if (to.below > b->below) b->below = to.below;
+    if (to.at_least < b->at_least) b->at_least = to.at_least;
+}
+
 static void watch_add(struct resolver *r, struct parked_call *c, struct bytes path)
 {
+    const struct script_bounds bounds = script_wait_take_bounds(&path);
     struct call_watch_path *at = path_make(r, path);
     struct call_watch *w;
 
+    bounds_narrow(&at->bounds, bounds);
+    at->has_bounds |= bounds.below < bounds.at_least;
     /* A call's watches are made in one go, so a path named twice is found at the end. */
-    if (!list_empty(&at->waiters) && watch_of_path(at->waiters.prev)->call == c) return;
+    if (!list_empty(&at->waiters) && watch_of_path(at->waiters.prev)->call == c) {
+        bounds_narrow(&watch_of_path(at->waiters.prev)->bounds, bounds);
+        return;
+    }
     w = mem_alloc(sizeof *w);
+    w->bounds = bounds;
     w->at = at;
     w->call = c;
     c->wakes_seen = r->calls->wakes;
@@ -252,15 +278,62 @@ static bool waiters_wake(struct resolver *r, struct call_watch_path *at)
     return is_done;
 }
 
-static void path_wake(struct resolver *r, struct bytes path)
+static void all_wake(struct resolver *r, struct call_watch_path *at)
 {
-    struct call_watch_path *at = path_find(r, path);
-
     if (at == NULL || at->wake == r->calls->wakes) return;
     at->wake = r->calls->wakes;
     if (waiters_wake(r, at) || r->calls->is_explaining || !list_empty(&at->by_waking)) return;
     list_push(&r->calls->waking, &at->by_waking);
     work_add(r, &r->calls->late_wakes, NULL, WORK_SYSTEM);
+}
+
+static void path_wake(struct resolver *r, struct bytes path)
+{
+    all_wake(r, path_find(r, path));
+}
+
+/* The first word of the data, if it is an integer of at most 18 digits. */
+static bool number_read(struct bytes data, int64_t *number)
+{
+    const size_t first = data.len > 0 && data.ptr[0] == '-';
+    size_t at = first;
+
+    for (*number = 0; at < data.len && data.ptr[at] != ' '; at++) {
+        if (data.ptr[at] < '0' || data.ptr[at] > '9' || at - first == 18) return false;
+        *number = 10 * *number + (data.ptr[at] - '0');
+    }
+    if (first > 0) *number = -*number;
+    return at > first;
+}
+
+/* Wakes the calls whose bounds exclude the number. False: all must wake instead. A transaction
+ * compares only once for each path, because it can have thousands of writes. */
+static bool some_wake(struct resolver *r, struct call_watch_path *at, int64_t number)
+{
+    struct script_bounds rest = ALL_NUMBERS;
+
+    if (bounds_include(at->bounds, number)) return true;
+    if (at->compared == r->calls->wakes) return false;
+    at->compared = r->calls->wakes;
+    LIST_EACH(l, &at->waiters)
+    {
+        const struct call_watch *w = watch_of_path(l);
+
+        if (bounds_include(w->bounds, number)) bounds_narrow(&rest, w->bounds);
+        else if (!woken_push(r, w->call)) return false;
+    }
+    if (!r->calls->is_explaining) at->bounds = rest;
+    return true;
+}
+
+static void set_wake(struct resolver *r, const struct op *op)
+{
+    struct call_watch_path *at = path_find(r, op->path);
+    int64_t number;
+
+    if (at != NULL && at->has_bounds && number_read(op->data, &number) && some_wake(r, at, number))
+        return;
+    all_wake(r, at);
 }
 
 /* What a call waits for that wants only the deletion: see script_wait_put_deletion(). */
@@ -296,7 +369,7 @@ static void op_wake(struct resolver *r, const struct op *op)
         if (op->kind == OP_DELETE) deletion_wake(r, op->path);
         break;
     case OP_SET:
-        path_wake(r, op->path);
+        set_wake(r, op);
         break;
     case OP_SESSION_OPEN:
     case OP_SESSION_CLOSE:
@@ -399,7 +472,9 @@ void watches_save(const struct parked_call *c, struct buf *paths)
 {
     LIST_EACH(at, &c->watches)
     {
-        buf_put_bytes(paths, CONTAINER_OF(at, struct call_watch, by_call)->at->path);
+        const struct call_watch *w = CONTAINER_OF(at, struct call_watch, by_call);
+
+        script_wait_put_number(paths, w->at->path, w->bounds);
     }
 }
 

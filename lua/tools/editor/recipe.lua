@@ -254,7 +254,7 @@ function tx:delete_tree(path) end
 
 --- Return this value to run again when one of the nodes or its list of children changes. Without
 --- paths, the call waits for any node that it has read.
----@param ... string|{ within: integer?, deleted: string? }
+---@param ... string|{ within: integer?, deleted: string?, number: string?, at_least: integer?, below: integer? }
 ---@return tidelock.Wait
 ---@nodiscard
 function tx:wait(...) end
