@@ -15,7 +15,7 @@ local id <const> = {}
 id.about = { _declarations = 1, _doc = "Unique IDs, either permanent or leased to a session." }
 
 local COUNT_MAX <const> = 1000000000
-local SIZE_MAX <const> = 1024 -- of a pool: the lowest free number is looked for one by one
+local SIZE_MAX <const> = 1024 -- of a pool: a gap among its leases is looked for one by one
 local NO_DELAY <const> = { delay = 0 }
 
 local function highest(tx, path)
@@ -53,15 +53,6 @@ local function lease_of(path, number)
   return string.format("%s/leases/%010d", path, number)
 end
 
--- The lowest free number, or nil.
-local function find_free(tx, path, size)
-  local number, at = 0, tx:first(path .. "/leases")
-  while at and at == lease_of(path, number) do
-    number, at = number + 1, tx:next(at)
-  end
-  return number < size and number or nil
-end
-
 id.about.lease = {
   doc = "Reserves the lowest free number for the caller's session. The numbers range from 0 to `size - 1`. Use it " ..
         "to assign shards, worker numbers or ports.",
@@ -80,8 +71,8 @@ function id.lease(tx, args)
   tx:check_kind(args.path, "id")
   tx:reserve(args.path)
   local mine <const>, ahead <const> = tx:place(args.path)
-  local number <const> = not ahead and find_free(tx, args.path, args.size) or nil
-  if number then
+  local number <const> = not ahead and tx:free_number(args.path .. "/leases")
+  if number and number < args.size then
     if mine then tx:leave(args.path) end
     local lease <const> = tx:grant(lease_of(args.path, number), nil, NO_DELAY)
     lease.number = number

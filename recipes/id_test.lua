@@ -73,6 +73,18 @@ test("a pool of 1024 can be leased as a whole, and given back by its own path", 
   for _, i in ipairs { 1, 1000, 1024 } do
     t:equal(t:call("id.release", { path = "/all", token = grants[i].token }), { released = true })
   end
+  for _, number in ipairs { 0, 999, 1023 } do
+    t:equal(client:call("id.lease", { path = "/all", size = 1024 }).number, number)
+  end
+end)
+
+test("a node that is no lease hides no free number", function(t)
+  local client <const> = t:session()
+  for _ = 1, 3 do client:call("id.lease", { path = "/p", size = 9 }) end
+  t:delete("/p/leases/0000000001")
+  t:create("/p/leases/other")
+  t:equal(client:call("id.lease", { path = "/p", size = 9 }).number, 1)
+  t:equal(client:call("id.lease", { path = "/p", size = 9 }).number, 3)
 end)
 
 -- --- explorations ---

@@ -658,7 +658,7 @@ static const luaL_Reg METHODS[] = {
     { "grant", tx_object_grant },         { "release", tx_object_release },
     { "revoke", tx_object_revoke },       { "remaining", tx_object_remaining },
     { "take_turn", tx_object_take_turn }, { "claim", tx_object_claim },
-    { "overdraft", tx_object_overdraft },
+    { "overdraft", tx_object_overdraft }, { "free_number", tx_object_free_number },
     { "delay", tx_object_delay },         { NULL, NULL },
 };
 

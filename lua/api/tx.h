@@ -26,6 +26,7 @@
  *     tx:next(path)   tx:previous(path)       path of the sibling after, before, or nil;
  *                                             `path` itself need not exist
  *     tx:find(path, prefix)  path of the first child whose name begins so, or nil
+ *     tx:free_number(path)  the lowest number from 0 that is no child's name, in ten digits
  *     tx:owned(path [, after])  path of the first ephemeral node below `path` that the
  *                          caller's session owns, behind `after` if given; or nil
  *

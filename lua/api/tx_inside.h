@@ -73,5 +73,6 @@ int tx_object_later(lua_State *L);   /* in tx_timers.c */
 int tx_object_lease(lua_State *L);   /* in tx_lease.c */
 int tx_object_require_level(lua_State *L); /* in tx_lease.c */
 int tx_object_page(lua_State *L);    /* in tx_page.c */
+int tx_object_free_number(lua_State *L); /* in tx_free_number.c */
 
 #endif

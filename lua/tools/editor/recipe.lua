@@ -155,6 +155,11 @@ function tx:previous(path) end
 ---@return string?
 function tx:find(path, prefix) end
 
+--- The lowest number from 0 that is not the name of a child, in ten digits.
+---@param path string
+---@return integer
+function tx:free_number(path) end
+
 --- The path of the first ephemeral node under `path` that belongs to the caller's session.
 ---@param path string
 ---@param after? string
