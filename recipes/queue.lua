@@ -709,12 +709,25 @@ end
 
 -- --- summaries ---
 
+-- Lists the items that are due and the others in turns, because either number gives the other.
+local function count_due(tx, directory)
+  local now <const> = ("%016d."):format(tx:now()) -- sorts between the two kinds of names
+  local counted, size, last_due, last_later = 0, 4, nil, now
+  repeat
+    local later <const> = tx:children(directory, last_later, size)
+    if #later < size then return tx:count(directory) - counted - #later end
+    local due <const> = tx:children(directory, last_due, size)
+    while #due > 0 and due[#due] > now do due[#due] = nil end
+    if #due < size then return counted + #due end
+    counted, last_due, last_later = counted + size, due[size], later[size]
+    size = math.min(counted, DUE_COUNTED_MAX - counted)
+  until size == 0 or is_tired(tx)
+  return counted
+end
+
 -- Items that are due count as queued, although only a taker moves them.
 local function add_tracked_counts(tx, path, summary)
-  local due, node = 0, tx:first(path .. "/.meta/delayed")
-  while node and due < DUE_COUNTED_MAX and due_in(tx, node) <= 0 and not is_tired(tx) do
-    due, node = due + 1, tx:next(node)
-  end
+  local due <const> = count_due(tx, path .. "/.meta/delayed")
   summary.size, summary.delayed = summary.size + due, tx:count(path .. "/.meta/delayed") - due
   summary.dead = tx:count(path .. "/.meta/dead")
   return summary
@@ -759,8 +772,8 @@ queue.about.state = {
   doc = "Returns a summary of the queue.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no queue at the path.", fields = {
-    size = { "natural", doc = "The number of items that are ready for delivery. This includes up to 1,000 delayed " ..
-                              "items whose delay has passed." },
+    size = { "natural", doc = "The number of items that are ready for delivery. This includes delayed items " ..
+                              "whose delay has passed, but only 1,000 of them while 1,000 others are still delayed." },
     claimed = "natural",
     abandoned = { "integer",
                   doc = "The number of items that must be delivered again because the worker that claimed " ..

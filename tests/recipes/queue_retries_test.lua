@@ -63,6 +63,14 @@ test("delayed items wake waiting takers on time, in the order of their times", f
   assert_empty(t)
 end)
 
+test("the summary counts the items that are due, however many others are still delayed", function(t)
+  for i = 1, 20 do add(t, "x", { delay = 1000 * i }) end
+  for due = 0, 20 do
+    t:equal({ state(t).size, state(t).delayed }, { due, 20 - due })
+    t:advance(1000)
+  end
+end)
+
 test("a delayed item counts toward max, keeps its priority and marks the path as a queue", function(t)
   add(t, "urgent", { delay = 100, priority = 1 })
   t:refused(t:start("queue.add", { path = "/q", value = "", max = 1 }), "full")
