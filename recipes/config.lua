@@ -5,6 +5,7 @@
 --           <path>/.versions             how many versions to keep; null: 20
 --           <path>/.versions/0000000042  a kept version's value; czxid and ctime say when
 --           <path>/.authors/0000000042   the session that stored it; none if not known
+--           <path>/.authors/0000000042u  likewise the user. Release 0.4.0 ignores it
 -- Invariant F1  After each call the newest version is kept and has the value of <path>.
 --           F2  Versions are numbered 1, 2, 3, ... without gap, and are never changed.
 --           F3  At most `keep` versions can be read: the newest. Who stores one drops others
@@ -37,10 +38,10 @@ local DIFF_MAX <const> = 150 -- lines that differ: the work grows with their squ
 local ANSWER_BYTES <const> = 1040000 -- of lines
 local PARENTS <const> = { parents = true }
 
--- The fields that describe a version, and others. `session` is missing if the author is unknown.
+-- The fields that describe a version, and others. `session` and `user` are missing if unknown.
 local function version_with(fields)
   fields.version, fields.zxid, fields.time = "natural", "integer", "integer"
-  fields.size, fields.session = fields.size or "natural", "integer?"
+  fields.size, fields.session, fields.user = fields.size or "natural", "integer?", "string?"
   return fields
 end
 
@@ -96,6 +97,11 @@ local function author_of(path, version)
   return path .. string.format("/.authors/%010d", version)
 end
 
+-- It is no longer than the path of a version, so it fits wherever that does.
+local function user_of(path, version)
+  return author_of(path, version) .. "u"
+end
+
 local function number_of(tx, path, node)
   local number <const> = math.tointeger(tonumber(node:sub(#path + #"/.versions/" + 1)))
   return number or tx:fail(("the node %s is in the configuration's version history, but its name is not a version " ..
@@ -109,25 +115,31 @@ local function keep_of(tx, path)
   return math.max(1, math.min(keep, KEEP_MAX))
 end
 
+-- It lists the authors, because a leader of release 0.4.0 leaves the users of dropped versions behind.
+local function drop_authors_below(tx, path, oldest)
+  local node, kept <const> = tx:first(path .. "/.authors"), author_of(path, oldest)
+  for _ = 1, 2 * KEEP_MAX do
+    if not node or node >= kept then break end
+    if node:find("/%d+u?$", -12) then tx:delete(node) end
+    node = tx:next(node)
+  end
+end
+
 -- Two at least, so that with each new version there are fewer that are too many.
 local function drop_below(tx, path, oldest)
   local node, bytes, dropped = tx:first(path .. "/.versions"), 0, 0
   while node and number_of(tx, path, node) < oldest and (dropped < 2 or bytes < PASS_BYTES) do
-    local author <const> = author_of(path, number_of(tx, path, node))
     local following <const> = tx:next(node)
     bytes, dropped = bytes + tx:stat(node).dataLength, dropped + 1
     tx:delete(node)
-    if tx:exists(author) then tx:delete(author) end
     node = following
   end
+  if dropped > 0 then drop_authors_below(tx, path, number_of(tx, path, node)) end
 end
 
--- Makes what <path> holds now a version. `session` 0: nobody knows whose it is.
-local function keep_version(tx, path, version, session)
-  tx:create(node_of(path, version), tx:get(path), PARENTS)
-  if session ~= 0 then
-    tx:create(author_of(path, version), tostring(session), PARENTS)
-  end
+-- Makes `data`, which <path> holds now, a version.
+local function keep_version(tx, path, version, data)
+  tx:create(node_of(path, version), data, PARENTS)
   drop_below(tx, path, version - keep_of(tx, path) + 1)
 end
 
@@ -147,7 +159,7 @@ local function newest_of(tx, path)
   local version = newest and number_of(tx, path, newest) or 0
   if is_written(tx, path, newest) then
     version = version + 1
-    keep_version(tx, path, version, 0)
+    keep_version(tx, path, version, tx:get(path))
   end
   return version
 end
@@ -165,7 +177,10 @@ end
 local function store(tx, path, version, data, keep)
   if tx:exists(path) then tx:set(path, data or null) else tx:create(path, data, PARENTS) end
   if keep then set_keep(tx, path, keep) end
-  keep_version(tx, path, version, tx.session)
+  keep_version(tx, path, version, data)
+  local user <const> = tx.caller
+  if tx.session ~= 0 then tx:create(author_of(path, version), tostring(tx.session), PARENTS) end
+  if user then tx:create(user_of(path, version), user, PARENTS) end
   return { version = version, zxid = tx.zxid }
 end
 
@@ -175,7 +190,7 @@ local function describe(tx, path, version)
   if not stat then return nil end
   local author <const> = tx:get(author_of(path, version))
   return { version = version, zxid = stat.czxid, time = stat.ctime,
-           size = stat.dataLength, session = author and tonumber(author) }
+           size = stat.dataLength, session = author and tonumber(author), user = tx:get(user_of(path, version)) }
 end
 
 -- The oldest version that can be read (F3); 0: there is none.
@@ -223,7 +238,7 @@ end
 
 config.about.get = {
   doc = "Returns the latest version of the configuration value, or the version that you specify. If the version's " ..
-        "author is known, the result's `session` field holds the author's session ID.",
+        "author is known, the result's `session` and `user` fields hold the author's session ID and user name.",
   args = GET_ARGS,
   result = { "record?", fields = VALUE, doc = "Nil if no value is stored at the path." },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -240,7 +255,7 @@ end
 local function describe_briefly(tx, path, version)
   local author <const> = tx:stat(author_of(path, version))
   return author and { version = version, zxid = author.czxid, time = author.ctime,
-                      session = tonumber(tx:get(author_of(path, version))) }
+                      session = tonumber(tx:get(author_of(path, version))), user = tx:get(user_of(path, version)) }
 end
 
 config.about.versions = {

@@ -172,6 +172,25 @@ test("of a large history fewer are kept at once, and the rest goes by and by", f
   t:equal(#t:children("/a/.authors"), 0)
 end)
 
+test("a version names its user, and the name goes with the version", function(t)
+  local ann <const> = t:session { user = "ann", rules = "allow config /a" }
+  t:create("/a", "by hand")
+  ann:call("config.put", { path = "/a", data = "one", keep = 2 })
+  local versions <const> = ann:call("config.versions", { path = "/a" })
+  t:equal({ versions[1].user, versions[2].user, versions[2].session }, { nil, "ann", ann.id })
+  t:equal(t:get("/a/.authors/0000000002"), tostring(ann.id)) -- as release 0.4.0 reads it
+  t:create("/a/.authors/0000000000u", "bob") -- as release 0.4.0 leaves it behind
+  for _ = 1, 2 do ann:call("config.put", { path = "/a", data = "more" }) end
+  t:equal(t:children("/a/.authors"), { "0000000003", "0000000003u", "0000000004", "0000000004u" })
+end)
+
+test("a user's name fits wherever a version does", function(t)
+  local path <const> = "/" .. ("x"):rep(1023 - #"/.versions/0000000001")
+  local ann <const> = t:session { user = "ann", rules = "allow config /" }
+  ann:call("config.put", { path = path, data = "one" })
+  t:equal(ann:call("config.get", { path = path }).user, "ann")
+end)
+
 test("who follows may wait without the value", function(t)
   put(t, "/a", "one")
   local client <const> = t:session()

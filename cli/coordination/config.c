@@ -10,6 +10,7 @@
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/coordination/version.h"
+#include "core/base/escape.h"
 
 struct config_printer {
     const struct options *o;
@@ -162,14 +163,18 @@ static void put_row(struct buf *text, const msgpack_object *version)
 {
     const uint64_t session = rpc_uint(rpc_member(version, "session"), 0);
     const msgpack_object *bytes = rpc_member(version, "size"); /* not of old ones, if large */
-    char author[24] = "-", size[24] = "-";
+    const struct bytes user = rpc_bytes(rpc_member(version, "user"));
+    char size[24] = "-";
 
-    if (session != 0) snprintf(author, sizeof author, "%llu", (unsigned long long) session);
     buf_printf(text, "%8llu ",
                (unsigned long long) rpc_uint(rpc_member(version, "version"), 0));
     buf_printf(text, "%-20s", report_time(rpc_uint(rpc_member(version, "time"), 0)).text);
     if (bytes != NULL) snprintf(size, sizeof size, "%llu", (unsigned long long) rpc_uint(bytes, 0));
-    buf_printf(text, " %8s %s\n", size, author);
+    buf_printf(text, " %8s ", size);
+    if (user.len > 0) escape_put(text, user);
+    else if (session != 0) buf_printf(text, "session %llu", (unsigned long long) session);
+    else buf_put_u8(text, '-');
+    buf_put_u8(text, '\n');
 }
 
 static void begin_versions(const struct config_printer *p)
@@ -178,7 +183,7 @@ static void begin_versions(const struct config_printer *p)
         json_put_after(p->text, "{\"path\":", p->o->words[0]);
         buf_put_bytes_raw(p->text, BYTES_LIT(",\"versions\":["));
     } else {
-        buf_printf(p->text, "%8s %-20s %8s %s\n", "version", "time", "bytes", "session");
+        buf_printf(p->text, "%8s %-20s %8s %s\n", "version", "time", "bytes", "author");
     }
 }
 

@@ -136,4 +136,16 @@ def data_in_a_pipe_is_exact() -> None:
                             capture_output=True).stdout, TEXT.encode(), words[0])
 
 
+@rule
+def config_versions_shows_each_authors_name():
+    cluster.add_user("ann", "config /settings")
+    for value in "one", "two":
+        cluster.cli("config", "put", "/settings", value, user="ann", check=True)
+    with cluster.root() as root:
+        root.call("set", "/settings/.authors/0000000002u", TEXT)
+    rows = cluster.cli("config", "versions", "/settings", check=True)[1].splitlines()
+    same([len(rows), rows[1].split()[-1]], [3, "ann"])
+    assert "MARK" in rows[2] and not CONTROL.search(rows[2]), rows[2]
+
+
 run(cluster.log_tails)
