@@ -3,11 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include "core/base/bytes.h"
 #include "core/base/check.h"
-#include "core/base/os_file.h"
 
 enum {
     CHUNK_BYTES = 64 << 10,
@@ -60,24 +58,9 @@ static void *shelf_cut(struct heap *h, size_t size)
     return s->base + s->used - room;
 }
 
-/* Its pages become a private view of a file in memory, with the same content: what a run
- * writes are copies, and to drop them puts back what was there. False: the system does not
- * allow it, and nothing has changed. */
-static bool shelf_freeze(struct heap_shelf *s)
-{
-    const int file = memfd_create("tidelock-recipe", MFD_CLOEXEC);
-    void *view = MAP_FAILED;
-
-    if (file >= 0 && os_write_all(file, bytes_of(s->base, s->used))) {
-        view = mmap(s->base, s->used, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_FIXED, file, 0);
-    }
-    if (file >= 0) close(file);
-    s->is_frozen = view != MAP_FAILED;
-    return s->is_frozen;
-}
-
 static void shelf_free(struct heap_shelf *s)
 {
+    heap_pages_fini(&s->pages);
     if (s->base != NULL) CHECK(munmap(s->base, HEAP_SHELF_BYTES) == 0);
     *s = (struct heap_shelf){ 0 };
 }
@@ -273,8 +256,9 @@ void heap_keep(struct heap *h)
     h->is_kept = true;
     LIST_EACH(at, &h->chunks) chunk_of(at)->is_kept = true;
     const bool is_large = h->shelf.before + h->shelf.used > COPIED_MAX;
-    const bool frozen = is_large && shelf_freeze(&h->shelf);
+    const bool frozen = is_large && heap_pages_freeze(&h->shelf.pages, h->shelf.base, h->shelf.used);
 
+    h->shelf.is_frozen = frozen;
     LIST_EACH_SAFE(at, after, &h->chunks)
     {
         struct heap_chunk *c = chunk_of(at);
@@ -282,7 +266,7 @@ void heap_keep(struct heap *h)
         list_remove(at);
         if (frozen && c->in_shelf) continue; /* nobody will look for it */
         list_push(&h->copied, at);
-        if (!is_large && c->len == CHUNK_BYTES) spans_add_used(h, c);
+        if ((frozen || !is_large) && c->len == CHUNK_BYTES) spans_add_used(h, c);
         else span_add(h, c->bytes, len_in_use(h, c));
     }
     spans_save(h);
@@ -297,15 +281,13 @@ void heap_restore(struct heap *h)
 {
     LIST_EACH_SAFE(at, after, &h->chunks) chunk_free(chunk_of(at));
     spans_restore(h);
-    if (h->shelf.is_frozen) {
-        CHECK(madvise(h->shelf.base, h->shelf.used, MADV_DONTNEED) == 0);
-    }
+    if (h->shelf.is_frozen) heap_pages_restore(&h->shelf.pages);
     h->cut = h->kept;
 }
 
 size_t heap_kept_bytes(const struct heap *h)
 {
-    size_t bytes = h->shelf.used + h->copy_len + h->spans.cap;
+    size_t bytes = h->shelf.used + heap_pages_kept_bytes(&h->shelf.pages) + h->copy_len + h->spans.cap;
 
     LIST_EACH(at, &h->copied)
     {

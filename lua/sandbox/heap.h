@@ -7,8 +7,8 @@
  * garbage collector find what the run left behind.
  *
  * More than some hundred kilobytes, as a recipe has that brings long tables, are put back by
- * the page instead: only what the run wrote to is copied, by the system, and dropped after it.
- * So constant data costs a run nothing, however much it is.
+ * the page instead: only what runs have written is copied (heap_pages.h). So constant data
+ * costs a run little, however much it is.
  *
  * Small blocks are cut from chunks, and a block given back waits in a list of its size. A
  * large one is a chunk of its own. With the address sanitizer each is, so that it sees every
@@ -25,6 +25,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/list.h"
+#include "lua/sandbox/heap_pages.h"
 
 enum {
     HEAP_STEP = 16, /* blocks are multiples of that */
@@ -49,6 +50,7 @@ struct heap_shelf {
     size_t used;
     size_t before; /* bytes that were asked for before it began */
     bool is_frozen; /* it is put back by the page */
+    struct heap_pages pages;
 };
 
 struct heap {

@@ -90,7 +90,9 @@ def a_few_large_states_do_not_exceed_the_cache():
         for name in recipes:
             wait_for(lambda: refusal(c, "query", name + ".f", {}) == "ok", "it loads in time")
         with open("/proc/%d/maps" % pid, encoding="utf-8") as maps:
-            spans = [line.split()[0].split("-") for line in maps if "memfd:" in line]
+            # A second view of a file takes no further memory.
+            files = {line.split()[4]: line.split()[0] for line in maps if "memfd:" in line}
+        spans = [span.split("-") for span in files.values()]
         mapped_mib = sum(int(end, 16) - int(start, 16) for start, end in spans) >> 20
         assert 100 < mapped_mib <= 256, mapped_mib
 

@@ -141,6 +141,29 @@ static void much_is_put_back_too(void)
     heap_fini(&heap);
 }
 
+/* Runs write to the same pages, to new ones, and to more than are kept. */
+static void pages_are_put_back_whether_they_are_kept_or_dropped(void)
+{
+    enum { PAGE = 4096, PAGES = 300, BYTES = PAGE * PAGES };
+    static uint8_t sevens[BYTES];
+    int good = 0;
+
+    heap_init(&heap);
+    uint8_t *large = memset(heap_alloc(&heap, BYTES), 7, BYTES);
+
+    memset(sevens, 7, BYTES);
+    heap_keep(&heap);
+    for (int round = 0; round < 10 * ROUNDS; round++) {
+        const size_t reach = round % 50 < 20 ? 3 * PAGE : BYTES;
+
+        for (int i = 0; i < (round % 50 == 49 ? 2 * PAGES : 2); i++) large[rng_below(&rng, reach)] = 1;
+        heap_restore(&heap);
+        good += memcmp(large, sevens, BYTES) == 0;
+    }
+    IS(good, 10 * ROUNDS);
+    heap_fini(&heap);
+}
+
 /* Of every 50 blocks, 10 in a row stay in use. */
 static void long_free_stretches_are_not_copied(void)
 {
@@ -168,5 +191,6 @@ int main(void)
     TEST(all_is_as_it_was_kept);
     TEST(long_free_stretches_are_not_copied);
     TEST(much_is_put_back_too);
+    TEST(pages_are_put_back_whether_they_are_kept_or_dropped);
     return tap_done();
 }
