@@ -3,6 +3,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/fields.h"
 #include "cli/common/report.h"
+#include "cli/history/sources.h"
 #include "core/archive/replay.h"
 
 int moment_parse(const struct options *o, struct moment *m)
@@ -30,42 +31,123 @@ bool entry_is_change(const msgpack_object *entry)
     return entry_is(entry, "set") || entry_is(entry, "create") || entry_is(entry, "delete");
 }
 
-struct paging {
-    struct entries *entries;
-    bool more;
-    uint64_t before, before_index;
+struct cursor {
+    uint64_t before, index;
 };
+
+struct paging {
+    const struct options *o;
+    struct entries *entries;
+    struct cursor at;
+    bool more;
+    uint64_t gap_from;    /* not 0: the page has ended early, at a gap that begins here */
+    uint64_t checked_gap; /* the end of a gap that no server can shorten */
+};
+
+static int ask_page(struct paging *p, struct remote *remote, uint64_t limit,
+                    remote_result_fn fn, void *ctx)
+{
+    struct ask a;
+
+    ask_init_with(&a, p->o, METHOD_HISTORY, false, bytes_str(p->o->words[0]));
+    ask_level(&a);
+    if (p->entries->recursive) ask_option_true(&a, "recursive");
+    ask_option_uint(&a, "limit", limit);
+    if (p->at.before != 0) {
+        ask_option_uint(&a, "before", p->at.before);
+        ask_option_uint(&a, "before_index", p->at.index);
+    }
+    return ask_send_once(&a, remote, fn, ctx);
+}
 
 static void take_page(void *ctx, const msgpack_object *result)
 {
     struct paging *p = ctx;
 
     p->entries->is_partial |= field_is_true(result, "partial");
-    p->before = field_uint(result, "before");
-    p->before_index = field_uint(result, "before_index");
+    p->at =
+        (struct cursor){ field_uint(result, "before"), field_uint(result, "before_index") };
     p->more = true;
-    for (struct items each = field_items(result, "changes"); p->more && items_next(&each);)
+    for (struct items each = field_items(result, "changes");
+         p->more && items_next(&each);) {
+        const uint64_t zxid = field_uint(each.item, "zxid");
+
+        if (entry_is(each.item, "gap") && zxid != p->checked_gap) {
+            p->gap_from = field_uint(each.item, "from_zxid");
+            p->at = (struct cursor){ zxid + 1, 0 };
+            return;
+        }
         p->more = p->entries->each(p->entries->ctx, each.item);
+    }
     p->more = p->more && field_is_true(result, "more");
+}
+
+struct offer {
+    uint64_t through;  /* the end of the gap */
+    uint64_t gap_from; /* its beginning at another server; `through` + 1 if that has none */
+};
+
+static void take_offer(void *ctx, const msgpack_object *result)
+{
+    const msgpack_object *first = array_item(rpc_member(result, "changes"), 0);
+    struct offer *offer = ctx;
+
+    if (field_uint(result, "zxid") < offer->through) return;
+    const bool has_gap =
+        entry_is(first, "gap") && field_uint(first, "zxid") == offer->through;
+
+    offer->gap_from = has_gap ? field_uint(first, "from_zxid") : offer->through + 1;
+}
+
+/* Returns the server with the shortest gap at the cursor, or NULL if none beats the current one. */
+static const struct server *find_better(struct paging *p)
+{
+    const struct servers *sources = sources_find(p->o);
+    const struct server *best = NULL;
+
+    p->checked_gap = p->at.before - 1;
+    for (size_t i = 0; i < sources->count && p->gap_from < p->at.before; i++) {
+        struct offer offer = { .through = p->checked_gap };
+        struct remote remote;
+
+        remote_open_one(&remote, &sources->at[i], p->o->timeout_ms);
+        (void) ask_page(p, &remote, 1, take_offer, &offer);
+        remote_close(&remote);
+        if (offer.gap_from <= p->gap_from) continue;
+        p->gap_from = offer.gap_from;
+        best = &sources->at[i];
+    }
+    p->gap_from = 0;
+    return best;
 }
 
 int entries_read(const struct options *o, struct remote *remote, struct entries *e)
 {
-    struct paging p = { .entries = e };
+    struct paging p = { .o = o, .entries = e };
+    struct remote other, *current = remote;
     int code;
 
-    do {
-        struct ask a;
+    while ((code = ask_page(&p, current, e->page_size, take_page, &p)) == 0 && p.more) {
+        const struct server *better = p.gap_from != 0 ? find_better(&p) : NULL;
 
-        ask_init_with(&a, o, METHOD_HISTORY, false, bytes_str(o->words[0]));
-        ask_level(&a);
-        ask_switch(&a, FLAG_RECURSIVE, "recursive");
-        ask_option_uint(&a, "limit", e->page_size);
-        if (p.more) {
-            ask_option_uint(&a, "before", p.before);
-            ask_option_uint(&a, "before_index", p.before_index);
-        }
-        code = ask_send_once(&a, remote, take_page, &p);
-    } while (code == 0 && p.more);
+        if (better == NULL) continue;
+        if (current == &other) remote_close(&other);
+        remote_open_one(&other, better, o->timeout_ms);
+        current = &other;
+    }
+    if (current == &other) {
+        memcpy(remote->message, other.message, sizeof other.message);
+        remote_close(&other);
+    }
     return code;
+}
+
+int history_conclude(const struct options *o, struct remote *remote, int code,
+                     struct buf *text)
+{
+    if (code != ERR_REFUSED) return ask_conclude(o, remote, code, text);
+    report_note(o->command, "refused: %s", report_without_name(remote->message, code));
+    remote_close(remote);
+    buf_fini(text);
+    return (int) report_exit_of(code);
 }

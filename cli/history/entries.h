@@ -16,13 +16,18 @@ struct entries {
     bool (*each)(void *ctx, const msgpack_object *entry); /* false: stop */
     void *ctx;
     uint64_t page_size; /* 0: the server's default */
-    bool is_partial;    /* the result: permissions have hidden some entries */
+    bool recursive;
+    bool is_partial; /* the result: permissions have hidden some entries */
 };
 
-/* Visits the entries of the command's path, the newest first. Returns 0, or an error code with
- * remote->message. */
+/* Visits the entries of the command's path, the newest first. At a gap, it continues with the server
+ * that knows the most. Returns 0, or an error code with remote->message. */
 int entries_read(const struct options *o, struct remote *remote, struct entries *e);
 bool entry_is(const msgpack_object *entry, const char *kind);
 bool entry_is_change(const msgpack_object *entry);
+
+/* Like ask_conclude(), but does not attribute ERR_REFUSED to a recipe. */
+int history_conclude(const struct options *o, struct remote *remote, int code,
+                     struct buf *text);
 
 #endif

@@ -22,7 +22,9 @@
 #define FORGET_HELP                                                                         \
     "Use it for a secret that was written by mistake. First overwrite or delete the\n"      \
     "node, because that change records the old value again. The history keeps a note of\n"  \
-    "who erased it. The transaction log, archives and backups are not changed."
+    "who erased it. The transaction log, archives and backups are not changed.\n"           \
+    "\n"                                                                                    \
+    "It fails while a configuration at the path has old versions, and tells what to do."
 /* clang-format on */
 
 #endif

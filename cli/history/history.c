@@ -1,4 +1,4 @@
-/* history.c -- the commands `history`, `get --at` and `forget`. */
+/* history.c -- the commands `history` and `get --at`. */
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -8,6 +8,7 @@
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/history/entries.h"
+#include "cli/history/sources.h"
 #include "core/base/escape.h"
 #include "core/base/utf8.h"
 
@@ -44,10 +45,10 @@ static void put_gap(struct buf *text, const msgpack_object *entry)
 {
     const uint64_t from_ms = field_uint(entry, "from_time_ms");
 
-    if (from_ms == 0) buf_put_text(text, "    this server has no history up to here\n");
+    if (from_ms == 0)
+        buf_put_text(text, "    no server that responds has history up to here\n");
     else
-        buf_printf(text,
-                   "    this server has no history from %s to here; another one may\n",
+        buf_printf(text, "    no server that responds has history from %s to here\n",
                    report_time(from_ms).text);
 }
 
@@ -88,7 +89,10 @@ static bool list_entry(void *ctx, const msgpack_object *entry)
 int command_history(const struct options *o)
 {
     struct listing l = { .o = o, .left = options_number(o, FLAG_LIMIT, LIMIT_DEFAULT) };
-    struct entries e = { .each = list_entry, .ctx = &l, .page_size = l.left + 1 };
+    struct entries e = { .each = list_entry,
+                         .ctx = &l,
+                         .page_size = l.left + 1,
+                         .recursive = options_given(o, FLAG_RECURSIVE) };
     struct remote remote;
     int code = remote_open(&remote, o, 0);
 
@@ -122,26 +126,51 @@ static void print_value(void *ctx, const msgpack_object *result)
     buf_put_text(p->text, "}\n");
 }
 
+/* Returns ERR_LAGGED unless another server knows the answer. */
+static int ask_others(struct ask *a, struct remote *first, struct printer *printer)
+{
+    const struct servers *sources = sources_find(a->o);
+
+    for (size_t i = 0; i < sources->count; i++) {
+        struct remote remote;
+
+        remote_open_one(&remote, &sources->at[i], a->o->timeout_ms);
+        const int code = ask_send(a, &remote, print_value, printer);
+
+        if (code == ERR_NO_NODE)
+            memcpy(first->message, remote.message, sizeof remote.message);
+        remote_close(&remote);
+        if (code == 0 || code == ERR_NO_NODE) return code;
+    }
+    return ERR_LAGGED;
+}
+
+static int read_value(struct ask *a)
+{
+    struct buf text = { 0 };
+    struct printer printer = { a->o, &text };
+    struct remote remote;
+    int code = remote_open(&remote, a->o, 0);
+
+    if (code != 0) return ask_fail(a->o, code, remote.message);
+    code = ask_send(a, &remote, print_value, &printer);
+    if (code == ERR_LAGGED) code = ask_others(a, &remote, &printer);
+    return ask_conclude(a->o, &remote, code, &text);
+}
+
 int command_get_now_or_at(const struct options *o)
 {
     struct moment at;
     struct ask a;
 
     if (!options_given(o, FLAG_AT)) return command_get(o);
-    const int status = moment_parse(o, &at);
+    int status = moment_parse(o, &at);
 
     if (status != 0) return status;
     ask_init_with(&a, o, METHOD_HISTORY_GET, false, bytes_str(o->words[0]));
     ask_level(&a);
     ask_option_uint(&a, at.field, at.value);
-    return ask_finish(&a, print_value);
-}
-
-int command_forget(const struct options *o)
-{
-    struct ask a;
-
-    ask_init_with(&a, o, METHOD_HISTORY_ERASE, true, bytes_str(o->words[0]));
-    ask_switch(&a, FLAG_RECURSIVE, "recursive");
-    return ask_finish(&a, ask_print_json);
+    status = read_value(&a);
+    ask_fini(&a);
+    return status;
 }

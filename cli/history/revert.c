@@ -17,6 +17,8 @@
 #include "core/tree/id_sequence.h"
 #include "core/tree/path.h"
 
+enum { STEP_PAUSE_MS_MAX = 60000 }; /* longer than the failover of a deleting client */
+
 struct undo {
     char *path;
     bool exists;   /* after its latest change, */
@@ -37,9 +39,13 @@ struct plan {
     void *by_path;    /* a tsearch() tree of `undos` */
     struct undo **undos;
     size_t count;
-    bool undoes_deletion; /* there is no --at, and the latest change deleted the top node */
-    uint64_t session;     /* of that change */
-    bool is_stepwise;     /* the same session's deletions began before that transaction */
+    /* Without --at, if the latest change deleted the top node: a large subtree is deleted in steps,
+     * which are the deletions of one session. */
+    struct {
+        bool is_traced;
+        uint64_t session, zxid, time_ms; /* of the earliest step */
+    } deletion;
+    bool is_recursive; /* of the search */
     bool is_incomplete, has_skipped_gap;
     struct buf text;
 };
@@ -88,12 +94,31 @@ static struct undo *undo_of(struct plan *p, const msgpack_object *entry)
     return p->undos[p->count++] = u;
 }
 
+static void note_step(struct plan *p, const msgpack_object *entry)
+{
+    p->deletion.session = field_uint(entry, "session");
+    p->deletion.zxid = field_uint(entry, "zxid");
+    p->deletion.time_ms = field_uint(entry, "time_ms");
+}
+
 static void choose_latest(struct plan *p, const msgpack_object *entry)
 {
     p->at = (struct moment){ "zxid", field_uint(entry, "zxid") - 1 };
-    p->undoes_deletion = entry_is(entry, "delete") &&
-                         bytes_equal(field_bytes(entry, "path"), bytes_str(p->o->words[0]));
-    p->session = field_uint(entry, "session");
+    p->deletion.is_traced =
+        entry_is(entry, "delete") &&
+        bytes_equal(field_bytes(entry, "path"), bytes_str(p->o->words[0]));
+    note_step(p, entry);
+}
+
+/* Other clients' changes can lie between the steps. Returns false if there is no earlier step. */
+static bool trace_deletion(struct plan *p, const msgpack_object *entry)
+{
+    if (entry_is(entry, "delete") && field_uint(entry, "session") == p->deletion.session)
+        note_step(p, entry);
+    if (field_uint(entry, "time_ms") + STEP_PAUSE_MS_MAX < p->deletion.time_ms)
+        return false;
+    p->is_incomplete = !entry_is_change(entry) && !entry_is(entry, "erased");
+    return !p->is_incomplete;
 }
 
 static bool take_entry(void *ctx, const msgpack_object *entry)
@@ -102,11 +127,8 @@ static bool take_entry(void *ctx, const msgpack_object *entry)
 
     if (p->at.field == NULL && entry_is(entry, "gap")) return p->has_skipped_gap = true;
     if (p->at.field == NULL) choose_latest(p, entry);
-    if (field_uint(entry, p->at.field) <= p->at.value) {
-        p->is_stepwise = p->undoes_deletion && entry_is(entry, "delete") &&
-                         field_uint(entry, "session") == p->session;
-        return false;
-    }
+    if (field_uint(entry, p->at.field) <= p->at.value)
+        return p->deletion.is_traced && p->is_recursive && trace_deletion(p, entry);
     p->is_incomplete = !entry_is_change(entry);
     if (p->is_incomplete) return false;
     struct undo *u = undo_of(p, entry);
@@ -131,25 +153,49 @@ static int refuse(struct plan *p, int code, const char *path, const char *why)
     return code;
 }
 
-static int read_plan(struct plan *p)
+/* A deleted directory is read with its subtree, which may have gone with it. */
+static int read_changes(struct plan *p)
 {
-    struct entries e = { .each = take_entry, .ctx = p };
-    const char *path = p->o->words[0];
+    struct entries e = { .each = take_entry, .ctx = p, .recursive = p->is_recursive };
     const int code = entries_read(p->o, &p->remote, &e);
 
     if (code != 0) return code;
     if (e.is_partial)
-        return refuse(p, ERR_NOT_PERMITTED, path, "has changes that you may not read");
-    if (p->is_incomplete)
+        return refuse(p, ERR_NOT_PERMITTED, p->o->words[0],
+                      "has changes that you may not read");
+    if (p->is_recursive || !p->deletion.is_traced || p->undos[0]->sequence == 0) return 0;
+    p->is_recursive = true;
+    return read_changes(p);
+}
+
+static int check_deletion(struct plan *p)
+{
+    char why[200];
+
+    if (p->deletion.zxid <= p->at.value) {
+        snprintf(why, sizeof why,
+                 "was deleted in several steps: to undo all of them, pass --recursive --at "
+                 "%" PRIu64,
+                 p->deletion.zxid - 1);
+        return refuse(p, ERR_REFUSED, p->o->words[0], why);
+    }
+    if (p->count == 1 || options_given(p->o, FLAG_RECURSIVE)) return 0;
+    return refuse(p, ERR_REFUSED, p->o->words[0],
+                  "was deleted with its children: pass --recursive");
+}
+
+static int read_plan(struct plan *p)
+{
+    const char *path = p->o->words[0];
+    const int code = read_changes(p);
+
+    if (code != 0) return code;
+    if (p->is_incomplete || (p->at.field == NULL && p->has_skipped_gap))
         return refuse(p, ERR_LAGGED, path,
                       "has an incomplete history: see `tidelock history`");
     if (p->at.field == NULL) return refuse(p, ERR_NO_NODE, path, "has no recorded change");
-    if (p->is_stepwise)
-        return refuse(
-            p, ERR_REFUSED, path,
-            "was deleted in several steps: pass --at with a moment before the first");
     if (p->count > 0) qsort(p->undos, p->count, sizeof p->undos[0], compare_pointers);
-    return 0;
+    return p->deletion.is_traced ? check_deletion(p) : 0;
 }
 
 /* --- checking --- */
@@ -335,24 +381,24 @@ static void print_notes(const struct plan *p, int code)
 
     if (code == 0 && p->text.len == 0) report_note(command, "there is nothing to undo");
     if (code == 0 && p->has_skipped_gap)
-        report_note(command,
-                    "this server's history has a gap after the change that was undone");
+        report_note(command, "the history has a gap after the change that was undone");
     if (code != 0 && p->text.len > 0 && !options_given(p->o, FLAG_AT))
         report_note(command, "to undo the rest, repeat it with --at %" PRIu64, p->at.value);
 }
 
 int command_revert(const struct options *o)
 {
-    struct plan p = { .o = o };
+    struct plan p = { .o = o, .is_recursive = options_given(o, FLAG_RECURSIVE) };
     int code = options_given(o, FLAG_AT) ? moment_parse(o, &p.at) : 0;
 
     if (code != 0) return code;
     code = remote_open(&p.remote, o, SESSION_TIMEOUT_DEFAULT_MS);
     if (code != 0) return ask_fail(o, code, p.remote.message);
+    remote_hold(&p.remote);
     code = revert(&p);
     print_notes(&p, code);
     if (code != 0) (void) report_write(o->command, buf_bytes(&p.text));
     tdestroy(p.by_path, undo_free);
     free(p.undos);
-    return ask_conclude(o, &p.remote, code, &p.text);
+    return history_conclude(o, &p.remote, code, &p.text);
 }

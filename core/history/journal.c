@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "core/tree/path.h"
-
 enum {
     SEGMENT_BYTES_MAX = 4 << 20, /* a search reads whole segments */
     SEGMENTS_PER_LIMIT = 32, /* a limit removes whole segments, so each is a small part */
@@ -286,9 +284,8 @@ static enum verdict judge_erased(void *ctx, const struct record *r)
 {
     const struct record *erasure = ctx;
     const bool covered =
-        erasure->kind == RECORD_ERASED_TREE
-            ? path_is_within(r->path, erasure->path)
-            : bytes_equal(r->path, erasure->path) && r->kind != RECORD_TREE_ACL;
+        erasure_covers(erasure, r->path) &&
+        (r->kind != RECORD_TREE_ACL || erasure->kind == RECORD_ERASED_TREE);
 
     return covered && r->zxid < erasure->zxid ? VERDICT_DROP : VERDICT_KEEP;
 }
@@ -299,8 +296,7 @@ static void erase(struct journal *j, struct record *erasure)
     for (size_t i = 0; i < j->count && j->segments[i].covers.from < erasure->zxid;) {
         const size_t count = j->count;
 
-        if (path_filter_may_have(&j->segments[i].paths, erasure->path,
-                                 erasure->kind == RECORD_ERASED_TREE))
+        if (path_filter_may_have(&j->segments[i].paths, erasure->path, true))
             journal_rewrite(j, i, judge_erased, erasure);
         i = j->count == count ? i + 1 : 0;
     }

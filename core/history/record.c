@@ -3,6 +3,7 @@
 #include "core/base/cursor.h"
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "core/tree/path.h"
 
 enum { /* offsets in a record */
        AT_KIND = 4,
@@ -108,6 +109,15 @@ bool record_decode_rest(struct record *r)
         r->recipe = read_bytes(&rest, SIZE_MAX);
     }
     return reader_done(&rest);
+}
+
+bool erasure_covers(const struct record *erasure, struct bytes path)
+{
+    const size_t name_at = path_is_root(erasure->path) ? 1 : erasure->path.len + 1;
+
+    return path_is_within(path, erasure->path) &&
+           (erasure->kind == RECORD_ERASED_TREE || path.len == erasure->path.len ||
+            path.ptr[name_at] == '.');
 }
 
 struct bytes series_of(struct bytes path, struct buf *room)

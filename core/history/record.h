@@ -55,6 +55,10 @@ static inline bool record_is_erasure(const struct record *r)
     return r->kind == RECORD_ERASED || r->kind == RECORD_ERASED_TREE;
 }
 
+/* The erasure of one node includes the children whose names begin with a dot, and their subtrees.
+ * Recipes keep the node's state there, such as the versions of a configuration. */
+bool erasure_covers(const struct record *erasure, struct bytes path);
+
 /* Paths that differ only in numbers of ten or more digits, like the items of a queue, are one series.
  * Returns its name, which has '#' for each of those digits, and borrows from `path` or `room`. */
 struct bytes series_of(struct bytes path, struct buf *room);

@@ -74,7 +74,7 @@ static bool matches(const struct scan *s, const struct record *r)
     const struct search *q = s->q;
 
     if (r->kind == RECORD_ACL || r->kind == RECORD_TREE_ACL) return false;
-    if (r->kind == RECORD_ERASED_TREE && path_is_within(q->path, r->path)) return true;
+    if (record_is_erasure(r) && erasure_covers(r, q->path)) return true;
     return is_within(r->path, r->kind == RECORD_FORGOTTEN ? s->series : q->path,
                      q->recursive);
 }
@@ -95,8 +95,13 @@ static bool is_wanted(const struct search *q, uint64_t zxid, uint32_t index,
 
 static void add_gap(struct scan *s, struct coverage gap)
 {
-    if (gap.from > gap.through || gap.through <= s->q->first_zxid || is_full(s)) return;
-    if (!is_wanted(s->q, gap.through, 0, gap.through_ms)) return;
+    const struct search *q = s->q;
+
+    /* A cursor from another server can lie within the gap. */
+    if (q->kind == SEARCH_PAGE && q->before > 0 && gap.through >= q->before)
+        gap.through = q->before - (q->before_index == 0);
+    if (gap.from > gap.through || gap.through <= q->first_zxid || is_full(s)) return;
+    if (!is_wanted(q, gap.through, 0, gap.through_ms)) return;
     record_encode(&s->found, &(struct record){ .kind = RECORD_GAP,
                                                .path = s->q->path,
                                                .czxid = gap.from,

@@ -34,6 +34,12 @@ struct search {
     bool recursive; /* only for a page */
 };
 
+/* The `before` of the page that follows this decoded result. Its `index` is the `before_index`. */
+static inline uint64_t search_cursor_after(const struct record *r)
+{
+    return r->kind == RECORD_GAP ? r->czxid : r->zxid;
+}
+
 /* `recent` are the blocks that follow the journal, and must have no erasure. Replaces the content of
  * `found`. Returns true if the page is full, so that there may be more. */
 bool journal_search(const struct journal *j, struct bytes recent, const struct search *q,

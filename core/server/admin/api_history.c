@@ -117,11 +117,12 @@ static void put_changes(struct buf *out, const struct api_request *q,
     api_list_begin(&list, q, out, "changes");
     for (struct reader all = reader_of(buf_bytes(&h->read.query.found));
          record_peek(&all, &r);) {
+        const bool is_decoded = record_decode_rest(&r);
+
         buf_clear(&next);
-        buf_put_uint(&next, r.zxid);
+        buf_put_uint(&next, search_cursor_after(&r));
         buf_put_uint(&next, r.index);
-        if (!record_decode_rest(&r) ||
-            !history_read_shows(q->admin->service, &h->read, &r)) {
+        if (!is_decoded || !history_read_shows(q->admin->service, &h->read, &r)) {
             is_partial = true;
             continue;
         }

@@ -137,14 +137,19 @@ def a_revert_invents_no_parent_and_does_not_undo_a_part_of_a_deletion():
     with cluster.connect("web") as c:
         zxid = c.call("create", "/app/up/per/leaf", b"1", parents=True)["zxid"]
         c.call("delete", "/app/up/per/leaf")
+        cli("set", "/app/up", "between the steps")
         c.call("delete_tree", "/app/up")
+        steps = "--recursive --at %d" % zxid
         for words, advice in ((["/app/up/per/leaf"], "`tidelock revert /app/up --recursive`"),
-                              (["/app/up", "--recursive"], "pass --at")):
+                              (["/app/up", "--recursive"], steps), (["/app/up"], steps)):
             status, text = cluster.cli("revert", *words, user="web")
             assert status != 0 and advice in text, text
             same(refusal(c, "get", "/app/up"), "no_node")
-    cli("revert", "/app/up", "--recursive", "--at", str(zxid))
+    cli("revert", "/app/up", *steps.split())
     same(cli("get", "/app/up/per/leaf"), "1")
+    cli("delete", "/app/up", "--recursive")
+    status, text = cluster.cli("revert", "/app/up", user="web")
+    assert status != 0 and "pass --recursive" in text, text
 
 
 @rule
@@ -214,7 +219,7 @@ def a_deleted_private_node_and_the_names_below_it_stay_private():
         same(c.call("history", "/app/private")["changes"], [])
         same(refusal(c, "history.get", "/app/private", zxid=zxid), "not_permitted")
     same([(e["kind"], e["client"]) for e in history("/app/private")][0], ("delete", "127.0.0.1"))
-    status, text = cluster.cli("revert", "/app/private")
+    status, text = cluster.cli("revert", "/app/private", "--at", str(zxid))
     assert status != 0 and "ZooKeeper ACL" in text, text
 
 
@@ -256,6 +261,19 @@ def an_erasure_reaches_a_server_that_was_down():
 
 
 @rule
+def forget_succeeds_only_when_a_configuration_has_lost_its_old_versions():
+    for value in ("letmein", "clean"):
+        cluster.cli("config", "put", "/app/settings", value, check=True)
+    for flags in ([], ["--recursive"]):
+        status, text = cluster.cli("forget", "/app/settings", *flags)
+        assert status != 0 and "config put /app/settings VALUE --keep 1" in text, text
+    cluster.cli("config", "put", "/app/settings", "clean", "--keep", "1", check=True)
+    same(cluster.cli("forget", "/app/settings"), (0, ""))
+    assert "letmein" not in repr(history("/app", recursive=True))
+    assert "no changes were recorded" in cluster.cli("forget", "/app/setings", check=True)[1]
+
+
+@rule
 def a_kill_during_writes_loses_no_change():
     writer = Writer("/killed", [cluster.socket_of(server) for server in range(3)])
     get_on([writer], 50)
@@ -287,6 +305,16 @@ def a_snapshot_brings_an_erasure_without_a_later_request():
     assert "installed a peer's snapshot" in cluster.servers[2].text()
     wait_for(lambda: not stores(2, b"swordfish"), "it is erased", 20)
     same(kinds("/app/key", 2), ["gap"])
+
+
+@rule
+def the_commands_ask_other_servers_about_a_gap():
+    changes = history("/app/colour")
+    same(kinds("/app/colour", 2, before=changes[0]["zxid"]), ["gap"])
+    new = ("--servers", cluster.addresses[2])
+    same(cli("history", "/app/colour", *new).count(" user web"), len(changes))
+    same(cli("get", "/app/colour", "--at", str(changes[1]["zxid"]), *new), "red")
+    same(cli("revert", "/app/colour", *new), "set /app/colour\n")
 
 
 run(cluster.log_tails)

@@ -93,7 +93,8 @@ static const char *kinds(const char *path, bool recursive)
         more = memory_history_search(&history, &q, &found);
         for (struct reader all = reader_of(buf_bytes(&found)); record_peek(&all, &r);) {
             letters[count++] = (r.acl.len > 0 ? " CSDAFEEAG" : " csdafeeag")[r.kind];
-            q.before = r.zxid;
+            (void) record_decode_rest(&r);
+            q.before = search_cursor_after(&r);
             q.before_index = r.index;
         }
     }
@@ -171,8 +172,10 @@ static void an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all(void)
     change(OP_CREATE, "/a", "");
     change(OP_CREATE, "/a/b", "");
     change(OP_CREATE, "/ab", "");
+    change(OP_CREATE, "/a/.state", "");
     erase("n/a");
     STR(kinds("/a", true), "ec");
+    STR(kinds("/a/.state", false), "e");
     erase("r/a");
     STR(kinds("/a/b", false), "e");
     STR(kinds("/ab", false), "c");

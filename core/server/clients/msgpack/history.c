@@ -163,7 +163,7 @@ static void answer_page(struct conn *c, const struct asked *a)
     put_bool(out, "more", q->more);
     put_uint(out, "zxid", q->search.zxid);
     if (!q->more) return;
-    put_uint(out, "before", last.zxid);
+    put_uint(out, "before", search_cursor_after(&last));
     put_uint(out, "before_index", last.index);
 }
 
