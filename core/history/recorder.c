@@ -159,6 +159,7 @@ void recorder_take(struct recorder *r, struct buf *out)
 
         *out = r->blocks;
         r->blocks = empty;
+        buf_reserve(&r->blocks, out->len); /* or the event loop would copy it as it grows */
     } else {
         buf_put_bytes_raw(out, buf_bytes(&r->blocks));
         buf_clear(&r->blocks);
