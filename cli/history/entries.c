@@ -31,14 +31,14 @@ bool entry_is_change(const msgpack_object *entry)
     return entry_is(entry, "set") || entry_is(entry, "create") || entry_is(entry, "delete");
 }
 
-struct cursor {
+struct page_start {
     uint64_t before, index;
 };
 
 struct paging {
     const struct options *o;
     struct entries *entries;
-    struct cursor at;
+    struct page_start at;
     bool more;
     uint64_t gap_from;    /* not 0: the page has ended early, at a gap that begins here */
     uint64_t checked_gap; /* the end of a gap that no server can shorten */
@@ -65,8 +65,8 @@ static void take_page(void *ctx, const msgpack_object *result)
     struct paging *p = ctx;
 
     p->entries->is_partial |= field_is_true(result, "partial");
-    p->at =
-        (struct cursor){ field_uint(result, "before"), field_uint(result, "before_index") };
+    p->at = (struct page_start){ field_uint(result, "before"),
+                                 field_uint(result, "before_index") };
     p->more = true;
     for (struct items each = field_items(result, "changes");
          p->more && items_next(&each);) {
@@ -74,7 +74,7 @@ static void take_page(void *ctx, const msgpack_object *result)
 
         if (entry_is(each.item, "gap") && zxid != p->checked_gap) {
             p->gap_from = field_uint(each.item, "from_zxid");
-            p->at = (struct cursor){ zxid + 1, 0 };
+            p->at = (struct page_start){ zxid + 1, 0 };
             return;
         }
         p->more = p->entries->each(p->entries->ctx, each.item);

@@ -14,7 +14,7 @@
 
 enum { LIMIT_DEFAULT = 20, SHOWN_BYTES_MAX = 200 };
 
-struct listing {
+struct history_text {
     const struct options *o;
     struct buf text;
     uint64_t left;
@@ -76,7 +76,7 @@ static void put_entry(struct buf *text, const msgpack_object *entry)
 
 static bool list_entry(void *ctx, const msgpack_object *entry)
 {
-    struct listing *l = ctx;
+    struct history_text *l = ctx;
 
     l->is_cut = l->left == 0;
     if (l->is_cut) return false;
@@ -88,7 +88,8 @@ static bool list_entry(void *ctx, const msgpack_object *entry)
 
 int command_history(const struct options *o)
 {
-    struct listing l = { .o = o, .left = options_number(o, FLAG_LIMIT, LIMIT_DEFAULT) };
+    struct history_text l = { .o = o,
+                              .left = options_number(o, FLAG_LIMIT, LIMIT_DEFAULT) };
     struct entries e = { .each = list_entry,
                          .ctx = &l,
                          .page_size = l.left + 1,

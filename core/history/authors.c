@@ -87,7 +87,7 @@ struct join {
 
 static void join_records(struct join *j, struct bytes records, uint64_t after)
 {
-    struct record r;
+    struct history_record r;
 
     for (struct reader all = reader_of(records); record_peek(&all, &r);) {
         if (r.zxid <= after) continue;
@@ -104,7 +104,7 @@ void authors_join(const struct authors *a, struct bytes blocks, uint64_t *throug
                   struct buf *out)
 {
     struct join j = { .authors = a, .out = out };
-    struct block b, joined = { 0 };
+    struct history_block b, joined = { 0 };
     size_t offset = SIZE_MAX;
 
     for (struct reader all = reader_of(blocks); block_next(&all, &b);) {

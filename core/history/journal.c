@@ -9,16 +9,16 @@ enum {
 
 /* --- reading --- */
 
-void loaded_fini(struct loaded *l)
+void loaded_fini(struct loaded_records *l)
 {
     buf_fini(&l->file);
     buf_fini(&l->records);
 }
 
-void loaded_list(struct loaded *l, struct bytes blocks)
+void loaded_list(struct loaded_records *l, struct bytes blocks)
 {
-    struct block b;
-    struct record r;
+    struct history_block b;
+    struct history_record r;
 
     buf_clear(&l->records);
     for (struct reader all = reader_of(blocks); block_next(&all, &b);) {
@@ -27,14 +27,15 @@ void loaded_list(struct loaded *l, struct bytes blocks)
     }
 }
 
-void loaded_peek(const struct loaded *l, size_t index, struct record *r)
+void loaded_peek(const struct loaded_records *l, size_t index, struct history_record *r)
 {
     struct reader raw = reader_of(*loaded_raw(l, index));
 
     CHECK(record_peek(&raw, r));
 }
 
-bool journal_load(const struct journal *j, size_t first, size_t count, struct loaded *l)
+bool journal_load(const struct journal *j, size_t first, size_t count,
+                  struct loaded_records *l)
 {
     uint64_t bytes = 0;
 
@@ -53,7 +54,7 @@ bool journal_load(const struct journal *j, size_t first, size_t count, struct lo
 /* --- the index --- */
 
 static struct segment *add_segment(struct journal *j, uint64_t number,
-                                   struct coverage covers)
+                                   struct history_range covers)
 {
     j->segments = mem_grow(j->segments, (j->count + 1) * sizeof j->segments[0]);
     j->segments[j->count] = (struct segment){ .number = number, .covers = covers };
@@ -61,10 +62,10 @@ static struct segment *add_segment(struct journal *j, uint64_t number,
 }
 
 /* With `is_new`, the block's erasures are still to be carried out. */
-static void index_block(struct journal *j, struct segment *s, const struct block *b,
+static void index_block(struct journal *j, struct segment *s, const struct history_block *b,
                         bool is_new)
 {
-    struct record r;
+    struct history_record r;
 
     s->covers.through = b->covers.through;
     s->covers.through_ms = b->covers.through_ms;
@@ -101,7 +102,7 @@ static void remove_first(struct journal *j, size_t count)
 }
 
 /* An erasure in a gap may have covered anything, so all that precedes the gap must go. */
-static void honor_missed_erasure(struct journal *j, const struct block *b)
+static void honor_missed_erasure(struct journal *j, const struct history_block *b)
 {
     if (j->count == 0) return;
     const uint64_t stored = j->segments[j->count - 1].covers.through;
@@ -115,7 +116,7 @@ static void honor_missed_erasure(struct journal *j, const struct block *b)
 static void open_segment(struct journal *j, uint64_t number, struct bytes file)
 {
     struct reader all = reader_of(bytes_of(file.ptr, blocks_verify(file, j->seed)));
-    struct block b;
+    struct history_block b;
 
     if (!block_next(&all, &b) || b.covers.from <= j->through) {
         j->files.remove(j->files.ctx, number);
@@ -165,7 +166,7 @@ void journal_fini(struct journal *j)
 
 /* Whether the segment may grow by so many bytes, up to the end of `next`. */
 static bool can_continue(const struct journal *j, const struct segment *s,
-                         const struct coverage *next, uint64_t bytes)
+                         const struct history_range *next, uint64_t bytes)
 {
     const uint64_t total = s->bytes + bytes;
 
@@ -174,7 +175,7 @@ static bool can_continue(const struct journal *j, const struct segment *s,
            next->through_ms <= s->covers.from_ms + j->limits.age_ms / SEGMENTS_PER_LIMIT;
 }
 
-static void append_block(struct journal *j, const struct block *b, struct bytes raw)
+static void append_block(struct journal *j, const struct history_block *b, struct bytes raw)
 {
     honor_missed_erasure(j, b);
     if (!j->is_appending ||
@@ -193,7 +194,7 @@ static void append_block(struct journal *j, const struct block *b, struct bytes 
 void journal_append(struct journal *j, struct buf *blocks)
 {
     struct reader all = reader_of(buf_bytes(blocks));
-    struct block b;
+    struct history_block b;
 
     blocks_sign(blocks, j->seed);
     for (const uint8_t *at = all.at; block_next(&all, &b); at = all.at) {
@@ -204,28 +205,28 @@ void journal_append(struct journal *j, struct buf *blocks)
 
 /* --- rewriting --- */
 
-static void put_marker(struct buf *out, const struct record *r)
+static void put_marker(struct buf *out, const struct history_record *r)
 {
     struct buf room = { 0 };
 
-    record_encode(out, &(struct record){ .kind = RECORD_FORGOTTEN,
-                                         .zxid = r->zxid,
-                                         .index = r->index,
-                                         .time_ms = r->time_ms,
-                                         .path = series_of(r->path, &room),
-                                         .acl = r->acl });
+    record_encode(out, &(struct history_record){ .kind = RECORD_FORGOTTEN,
+                                                 .zxid = r->zxid,
+                                                 .index = r->index,
+                                                 .time_ms = r->time_ms,
+                                                 .path = series_of(r->path, &room),
+                                                 .acl = r->acl });
     buf_fini(&room);
 }
 
 /* Replaces `count` segments with one that has the loaded records. `verdicts` may be NULL. */
-static bool store(struct journal *j, size_t first, size_t count, const struct loaded *l,
-                  const uint8_t *verdicts)
+static bool store(struct journal *j, size_t first, size_t count,
+                  const struct loaded_records *l, const uint8_t *verdicts)
 {
     struct segment *s = &j->segments[first];
     struct reader head = reader_of(buf_bytes(&l->file));
     struct buf out = { 0 };
-    struct block b;
-    struct record r;
+    struct history_block b;
+    struct history_record r;
 
     CHECK(block_next(&head, &b));
     b.covers.through = s[count - 1].covers.through;
@@ -253,12 +254,12 @@ static bool store(struct journal *j, size_t first, size_t count, const struct lo
     return stored;
 }
 
-static bool rewrite(struct journal *j, size_t index, const struct loaded *l, judge_fn judge,
-                    void *ctx)
+static bool rewrite(struct journal *j, size_t index, const struct loaded_records *l,
+                    judge_fn judge, void *ctx)
 {
     uint8_t *verdicts = mem_alloc(loaded_count(l) + 1);
     bool changes = false;
-    struct record r;
+    struct history_record r;
 
     for (size_t i = loaded_count(l); i-- > 0;) {
         loaded_peek(l, i, &r);
@@ -273,16 +274,16 @@ static bool rewrite(struct journal *j, size_t index, const struct loaded *l, jud
 
 void journal_rewrite(struct journal *j, size_t index, judge_fn judge, void *ctx)
 {
-    struct loaded l = { 0 };
+    struct loaded_records l = { 0 };
 
     if (!journal_load(j, index, 1, &l) || !rewrite(j, index, &l, judge, ctx))
         remove_first(j, index + 1);
     loaded_fini(&l);
 }
 
-static enum verdict judge_erased(void *ctx, const struct record *r)
+static enum record_verdict judge_erased(void *ctx, const struct history_record *r)
 {
-    const struct record *erasure = ctx;
+    const struct history_record *erasure = ctx;
     const bool covered =
         erasure_covers(erasure, r->path) &&
         (r->kind != RECORD_TREE_ACL || erasure->kind == RECORD_ERASED_TREE);
@@ -291,7 +292,7 @@ static enum verdict judge_erased(void *ctx, const struct record *r)
 }
 
 /* The oldest go first, so that no record outlives a later one whose ACL protects it. */
-static void erase(struct journal *j, struct record *erasure)
+static void erase(struct journal *j, struct history_record *erasure)
 {
     for (size_t i = 0; i < j->count && j->segments[i].covers.from < erasure->zxid;) {
         const size_t count = j->count;
@@ -304,7 +305,7 @@ static void erase(struct journal *j, struct record *erasure)
 
 void journal_erase(struct journal *j)
 {
-    struct record erasure;
+    struct history_record erasure;
 
     for (struct reader all = reader_of(buf_bytes(&j->erasures));
          record_peek(&all, &erasure);)
@@ -332,7 +333,7 @@ static bool merge_one_run(struct journal *j)
 {
     for (size_t first = 0; first < j->count; first++) {
         const size_t count = run_length(j, first);
-        struct loaded l = { 0 };
+        struct loaded_records l = { 0 };
 
         if (count == 1) continue;
         const bool merged =

@@ -32,7 +32,7 @@ struct history_limits {
 
 struct segment {
     uint64_t number;
-    struct coverage covers;
+    struct history_range covers;
     uint64_t bytes;
     bool has_erasure, has_acl;
     struct path_filter paths;
@@ -63,31 +63,32 @@ bool journal_tidy(struct journal *j, uint64_t now_ms);
 void journal_remove(struct journal *j, size_t index);
 
 /* The records of one or more segments, in order. All zero is empty. */
-struct loaded {
+struct loaded_records {
     struct buf file;
     struct buf records; /* of struct bytes */
 };
 
-void loaded_fini(struct loaded *l);
+void loaded_fini(struct loaded_records *l);
 /* Lists the records of blocks that the caller keeps. */
-void loaded_list(struct loaded *l, struct bytes blocks);
+void loaded_list(struct loaded_records *l, struct bytes blocks);
 /* False if a file is damaged or cannot be read. */
-bool journal_load(const struct journal *j, size_t first, size_t count, struct loaded *l);
+bool journal_load(const struct journal *j, size_t first, size_t count,
+                  struct loaded_records *l);
 
-static inline size_t loaded_count(const struct loaded *l)
+static inline size_t loaded_count(const struct loaded_records *l)
 {
     return l->records.len / sizeof(struct bytes);
 }
 
-static inline struct bytes *loaded_raw(const struct loaded *l, size_t index)
+static inline struct bytes *loaded_raw(const struct loaded_records *l, size_t index)
 {
     return (struct bytes *) (void *) l->records.ptr + index;
 }
 
-void loaded_peek(const struct loaded *l, size_t index, struct record *r);
+void loaded_peek(const struct loaded_records *l, size_t index, struct history_record *r);
 
-enum verdict { VERDICT_KEEP, VERDICT_DROP, VERDICT_FORGET /* leave a marker */ };
-typedef enum verdict (*judge_fn)(void *ctx, const struct record *peeked);
+enum record_verdict { VERDICT_KEEP, VERDICT_DROP, VERDICT_FORGET /* leave a marker */ };
+typedef enum record_verdict (*judge_fn)(void *ctx, const struct history_record *peeked);
 
 /* Shows `judge` the records of a segment, the newest first, and stores the result. If that fails,
  * it removes the segment and all earlier ones, whose records may depend on its ACLs and markers. */

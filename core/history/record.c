@@ -22,7 +22,7 @@ enum { /* offsets in a record */
 
 enum { SERIES_DIGITS_MIN = 10 };
 
-static void put_head(uint8_t *head, const struct record *r)
+static void put_head(uint8_t *head, const struct history_record *r)
 {
     head[AT_KIND] = (uint8_t) r->kind;
     head[AT_ORIGIN] = (uint8_t) r->origin;
@@ -36,7 +36,7 @@ static void put_head(uint8_t *head, const struct record *r)
     put_u32(head + AT_INDEX, r->index);
 }
 
-void record_encode(struct buf *out, const struct record *r)
+void record_encode(struct buf *out, const struct history_record *r)
 {
     uint8_t *head =
         cursor_begin(out, 9,
@@ -61,7 +61,7 @@ void record_copy_with_author(struct buf *out, struct bytes raw, struct bytes aut
     put_u32(head, (uint32_t) (raw.len + author.len));
 }
 
-bool record_peek(struct reader *from, struct record *r)
+bool record_peek(struct reader *from, struct history_record *r)
 {
     const size_t left = reader_left(from);
     const uint8_t *head = from->at;
@@ -86,7 +86,7 @@ bool record_peek(struct reader *from, struct record *r)
     return true;
 }
 
-bool record_decode_rest(struct record *r)
+bool record_decode_rest(struct history_record *r)
 {
     const uint8_t *head = r->raw.ptr;
     struct reader rest = { .at = head + RECORD_HEAD_BYTES, .end = head + r->raw.len };
@@ -111,7 +111,7 @@ bool record_decode_rest(struct record *r)
     return reader_done(&rest);
 }
 
-bool erasure_covers(const struct record *erasure, struct bytes path)
+bool erasure_covers(const struct history_record *erasure, struct bytes path)
 {
     const size_t name_at = path_is_root(erasure->path) ? 1 : erasure->path.len + 1;
 
@@ -142,7 +142,7 @@ size_t block_begin(struct buf *out)
     return out->len - sizeof head;
 }
 
-void block_end(struct buf *out, size_t offset, const struct block *b)
+void block_end(struct buf *out, size_t offset, const struct history_block *b)
 {
     const uint64_t fields[] = { b->covers.from, b->covers.through, b->covers.from_ms,
                                 b->covers.through_ms, b->erased_zxid };
@@ -153,7 +153,7 @@ void block_end(struct buf *out, size_t offset, const struct block *b)
         put_u64(at + 8 * i, fields[i]);
 }
 
-bool block_next(struct reader *from, struct block *b)
+bool block_next(struct reader *from, struct history_block *b)
 {
     (void) read_u64(from);
     const uint32_t size = read_u32(from);
@@ -178,7 +178,7 @@ static uint64_t checksum(const uint8_t *block, const uint8_t *end, uint64_t seed
 void blocks_sign(struct buf *blocks, uint64_t seed)
 {
     struct reader r = reader_of(buf_bytes(blocks));
-    struct block b;
+    struct history_block b;
 
     for (uint8_t *at = blocks->ptr; block_next(&r, &b); at += r.at - at)
         put_u64(at, checksum(at, r.at, seed));
@@ -187,7 +187,7 @@ void blocks_sign(struct buf *blocks, uint64_t seed)
 size_t blocks_verify(struct bytes blocks, uint64_t seed)
 {
     struct reader r = reader_of(blocks);
-    struct block b;
+    struct history_block b;
     size_t len = 0;
 
     while (block_next(&r, &b) &&

@@ -26,7 +26,7 @@ enum record_kind {
     RECORD_GAP, /* only in results: nothing is known from `czxid` and `ctime_ms` on */
 };
 
-struct record {
+struct history_record {
     enum record_kind kind;
     uint32_t origin; /* the server that the client used; 0: none */
     uint64_t zxid;
@@ -41,36 +41,36 @@ struct record {
     struct bytes raw; /* set by decoding: all of the record */
 };
 
-void record_encode(struct buf *out, const struct record *r); /* appends */
+void record_encode(struct buf *out, const struct history_record *r); /* appends */
 /* Appends a decoded record that has no client yet, with the encoded client and recipe. */
 void record_copy_with_author(struct buf *out, struct bytes raw, struct bytes author);
 /* Decodes `raw`, `kind`, `origin`, `zxid`, `index`, `time_ms`, `path` and `acl` of the next record.
  * False at the end, and for bytes that are no record. */
-bool record_peek(struct reader *from, struct record *r);
+bool record_peek(struct reader *from, struct history_record *r);
 /* Decodes the other fields of a record that was peeked at. False if they are malformed. */
-bool record_decode_rest(struct record *r);
+bool record_decode_rest(struct history_record *r);
 
-static inline bool record_is_erasure(const struct record *r)
+static inline bool record_is_erasure(const struct history_record *r)
 {
     return r->kind == RECORD_ERASED || r->kind == RECORD_ERASED_TREE;
 }
 
 /* The erasure of one node includes the children whose names begin with a dot, and their subtrees.
  * Recipes keep the node's state there, such as the versions of a configuration. */
-bool erasure_covers(const struct record *erasure, struct bytes path);
+bool erasure_covers(const struct history_record *erasure, struct bytes path);
 
 /* Paths that differ only in numbers of ten or more digits, like the items of a queue, are one series.
  * Returns its name, which has '#' for each of those digits, and borrows from `path` or `room`. */
 struct bytes series_of(struct bytes path, struct buf *room);
 
 /* The transactions that a block or a segment covers. It is empty if `from` is `through` + 1. */
-struct coverage {
+struct history_range {
     uint64_t from, through;
     uint64_t from_ms, through_ms;
 };
 
-struct block {
-    struct coverage covers;
+struct history_block {
+    struct history_range covers;
     uint64_t erased_zxid; /* of the cluster's last erasure before the block; 0: none */
     struct bytes records;
 };
@@ -79,9 +79,9 @@ enum { BLOCK_HEAD_BYTES = 8 + 4 + 5 * 8 };
 
 /* Returns the block's offset for block_end(). The caller appends the records in between. */
 size_t block_begin(struct buf *out);
-void block_end(struct buf *out, size_t offset, const struct block *b);
+void block_end(struct buf *out, size_t offset, const struct history_block *b);
 /* False at the end, and for bytes that are no block. It ignores the checksum. */
-bool block_next(struct reader *from, struct block *b);
+bool block_next(struct reader *from, struct history_block *b);
 
 /* Sets the checksums. `seed` identifies the data directory, so that no other one accepts them. */
 void blocks_sign(struct buf *blocks, uint64_t seed);

@@ -23,8 +23,8 @@ static void end_block(struct recorder *r)
 
 static void begin_block(struct recorder *r, uint64_t from, uint64_t time_ms)
 {
-    r->block = (struct block){ .covers = { from, from - 1, time_ms, time_ms },
-                               .erased_zxid = r->erased_zxid };
+    r->block = (struct history_block){ .covers = { from, from - 1, time_ms, time_ms },
+                                       .erased_zxid = r->erased_zxid };
     r->block_offset = block_begin(&r->blocks);
     r->is_open = true;
 }
@@ -62,7 +62,7 @@ static struct bytes user_name(struct recorder *r, struct kv_view *view, uint64_t
     return bytes_str(user->name);
 }
 
-static void describe(struct record *record, const struct prior *p)
+static void describe(struct history_record *record, const struct prior *p)
 {
     const struct node *n = &p->node;
 
@@ -84,43 +84,44 @@ static void describe(struct record *record, const struct prior *p)
 }
 
 /* An administrator can create the node by hand, with any data. */
-static void add_erasure(struct recorder *r, const struct record *base, struct bytes request)
+static void add_erasure(struct recorder *r, const struct history_record *base,
+                        struct bytes request)
 {
-    struct record record = { .kind =
-                                 request.ptr[0] == 'r' ? RECORD_ERASED_TREE : RECORD_ERASED,
-                             .origin = base->origin,
-                             .zxid = base->zxid,
-                             .index = base->index,
-                             .time_ms = base->time_ms,
-                             .session = base->session,
-                             .user = base->user,
-                             .path = bytes_of(request.ptr + 1, request.len - 1) };
+    struct history_record record = { .kind = request.ptr[0] == 'r' ? RECORD_ERASED_TREE
+                                                                   : RECORD_ERASED,
+                                     .origin = base->origin,
+                                     .zxid = base->zxid,
+                                     .index = base->index,
+                                     .time_ms = base->time_ms,
+                                     .session = base->session,
+                                     .user = base->user,
+                                     .path = bytes_of(request.ptr + 1, request.len - 1) };
 
     r->erased_zxid = record.zxid;
     if (path_check_long(record.path) == 0) record_encode(&r->blocks, &record);
 }
 
 /* It is a record of its own, because it must outlast the node's changes (H5 in search.h). */
-static void add_tree_acl(struct recorder *r, const struct record *deletion)
+static void add_tree_acl(struct recorder *r, const struct history_record *deletion)
 {
     if (deletion->acl.len == 0 || deletion->sequence == 0 || !acl_is_private(deletion->acl))
         return;
-    record_encode(&r->blocks, &(struct record){ .kind = RECORD_TREE_ACL,
-                                                .zxid = deletion->zxid,
-                                                .index = deletion->index,
-                                                .time_ms = deletion->time_ms,
-                                                .path = deletion->path,
-                                                .acl = deletion->acl });
+    record_encode(&r->blocks, &(struct history_record){ .kind = RECORD_TREE_ACL,
+                                                        .zxid = deletion->zxid,
+                                                        .index = deletion->index,
+                                                        .time_ms = deletion->time_ms,
+                                                        .path = deletion->path,
+                                                        .acl = deletion->acl });
 }
 
 static void add_records(struct recorder *r, const struct txn *t, uint64_t zxid)
 {
     const struct priors *priors = t->priors;
-    struct record record = { .origin = t->origin,
-                             .zxid = zxid,
-                             .time_ms = (uint64_t) priors->time_ms,
-                             .session = t->session,
-                             .user = user_name(r, priors->view, t->by) };
+    struct history_record record = { .origin = t->origin,
+                                     .zxid = zxid,
+                                     .time_ms = (uint64_t) priors->time_ms,
+                                     .session = t->session,
+                                     .user = user_name(r, priors->view, t->by) };
     struct prior prior;
 
     for (struct reader all = reader_of(buf_bytes(&priors->all));

@@ -17,7 +17,7 @@ enum {
 /* All zero is empty. */
 struct recorder {
     struct buf blocks;
-    struct block block; /* the last of them, if `is_open` */
+    struct history_block block; /* the last of them, if `is_open` */
     size_t block_offset;
     bool is_open;
     bool has_news;        /* since the last take: records, or the first block after a gap */

@@ -9,7 +9,7 @@
 static const struct bytes acl_of_nobody = BYTES_LIT("\0\0\0\0");
 
 struct part { /* a segment, or a recent block */
-    struct coverage covers;
+    struct history_range covers;
     const struct segment *segment;
     struct bytes block;
 };
@@ -20,7 +20,7 @@ struct scan {
     struct bytes series; /* of its path */
     struct part *parts;
     size_t parts_count;
-    struct loaded loaded;
+    struct loaded_records loaded;
     struct buf found;
     uint32_t count;
     uint64_t oldest; /* of the changes that were found */
@@ -31,7 +31,7 @@ static void list_parts(struct scan *s, struct bytes recent)
     const struct journal *j = s->journal;
     struct reader all = reader_of(recent);
     struct buf parts = { 0 };
-    struct block b;
+    struct history_block b;
 
     for (size_t i = 0; i < j->count; i++) {
         const struct part p = { .covers = j->segments[i].covers,
@@ -69,7 +69,7 @@ static bool is_within(struct bytes path, struct bytes top, bool recursive)
     return recursive ? path_is_within(path, top) : bytes_equal(path, top);
 }
 
-static bool matches(const struct scan *s, const struct record *r)
+static bool matches(const struct scan *s, const struct history_record *r)
 {
     const struct search *q = s->q;
 
@@ -93,7 +93,7 @@ static bool is_wanted(const struct search *q, uint64_t zxid, uint32_t index,
     return (q->kind == SEARCH_AFTER_ZXID ? zxid : time_ms) > q->after;
 }
 
-static void add_gap(struct scan *s, struct coverage gap)
+static void add_gap(struct scan *s, struct history_range gap)
 {
     const struct search *q = s->q;
 
@@ -102,19 +102,19 @@ static void add_gap(struct scan *s, struct coverage gap)
         gap.through = q->before - (q->before_index == 0);
     if (gap.from > gap.through || gap.through <= q->first_zxid || is_full(s)) return;
     if (!is_wanted(q, gap.through, 0, gap.through_ms)) return;
-    record_encode(&s->found, &(struct record){ .kind = RECORD_GAP,
-                                               .path = s->q->path,
-                                               .czxid = gap.from,
-                                               .ctime_ms = gap.from_ms,
-                                               .zxid = gap.through,
-                                               .time_ms = gap.through_ms });
+    record_encode(&s->found, &(struct history_record){ .kind = RECORD_GAP,
+                                                       .path = s->q->path,
+                                                       .czxid = gap.from,
+                                                       .ctime_ms = gap.from_ms,
+                                                       .zxid = gap.through,
+                                                       .time_ms = gap.through_ms });
     s->count++;
 }
 
 /* The transactions before the part `index`, which may be one past the last. */
-static struct coverage gap_before(const struct scan *s, size_t index)
+static struct history_range gap_before(const struct scan *s, size_t index)
 {
-    struct coverage gap = { 1, s->q->zxid, 0, s->q->time_ms };
+    struct history_range gap = { 1, s->q->zxid, 0, s->q->time_ms };
 
     if (index > 0) {
         gap.from = s->parts[index - 1].covers.through + 1;
@@ -128,7 +128,7 @@ static struct coverage gap_before(const struct scan *s, size_t index)
 }
 
 /* A marker names a series. In the result, it lies within the path that was asked for. */
-static void add_record(struct scan *s, const struct record *r)
+static void add_record(struct scan *s, const struct history_record *r)
 {
     const size_t path_at = s->found.len + (size_t) (r->path.ptr - r->raw.ptr);
 
@@ -143,7 +143,7 @@ static void add_records(struct scan *s, const struct part *p)
 {
     const struct search *q = s->q;
     const bool backward = q->kind == SEARCH_PAGE;
-    struct record r;
+    struct history_record r;
 
     if (is_full(s) || !is_wanted(q, backward ? p->covers.from : p->covers.through, 0,
                                  p->covers.through_ms))
@@ -179,7 +179,7 @@ static void find(struct scan *s)
 /* --- H5 --- */
 
 struct guard { /* the private ACLs that protect one result */
-    struct record result;
+    struct history_record result;
     uint64_t hash; /* of its path */
     struct buf acl;
 };
@@ -190,7 +190,7 @@ struct guards {
     uint64_t lost_zxid; /* the ACLs up to this transaction cannot be read */
 };
 
-static void note_acl(struct guard *guard, const struct record *r)
+static void note_acl(struct guard *guard, const struct history_record *r)
 {
     if (r->zxid < guard->result.zxid || bytes_equal(buf_bytes(&guard->acl), r->acl) ||
         !acl_is_private(r->acl))
@@ -201,7 +201,7 @@ static void note_acl(struct guard *guard, const struct record *r)
     buf_put_bytes_raw(&guard->acl, acl);
 }
 
-static void apply_acl(struct guards *g, const struct record *r, uint64_t seed)
+static void apply_acl(struct guards *g, const struct history_record *r, uint64_t seed)
 {
     const uint64_t hash = hash_keyed(r->path, seed);
 
@@ -214,7 +214,7 @@ static void apply_acl(struct guards *g, const struct record *r, uint64_t seed)
 
 static void collect_acls(struct scan *s, const struct part *p, struct guards *g)
 {
-    struct record r;
+    struct history_record r;
 
     if (p->covers.through < s->oldest || (p->segment != NULL && !p->segment->has_acl))
         return;
@@ -233,7 +233,7 @@ static void collect_acls(struct scan *s, const struct part *p, struct guards *g)
 static void protect(struct scan *s, struct buf *out)
 {
     struct guards *g = mem_zalloc(sizeof *g);
-    struct record r;
+    struct history_record r;
 
     for (struct reader all = reader_of(buf_bytes(&s->found)); record_peek(&all, &r);) {
         if (record_decode_rest(&r))

@@ -35,7 +35,7 @@ struct search {
 };
 
 /* The `before` of the page that follows this decoded result. Its `index` is the `before_index`. */
-static inline uint64_t search_cursor_after(const struct record *r)
+static inline uint64_t search_cursor_after(const struct history_record *r)
 {
     return r->kind == RECORD_GAP ? r->czxid : r->zxid;
 }

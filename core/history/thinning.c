@@ -50,12 +50,12 @@ static void add_bytes(struct usage *u, size_t bytes)
     if (__builtin_add_overflow(u->bytes, bytes, &u->bytes)) u->bytes = UINT32_MAX;
 }
 
-static uint64_t hash_of(struct thinning *t, const struct record *r, uint64_t seed)
+static uint64_t hash_of(struct thinning *t, const struct history_record *r, uint64_t seed)
 {
     return hash_keyed(series_of(r->path, &t->room), seed) | 1;
 }
 
-static void count_record(struct thinning *t, const struct record *r, uint64_t seed)
+static void count_record(struct thinning *t, const struct history_record *r, uint64_t seed)
 {
     const uint64_t hash = hash_of(t, r, seed);
     struct usage *u = slot_of(t, hash);
@@ -69,8 +69,8 @@ static void count_record(struct thinning *t, const struct record *r, uint64_t se
 
 static void count_segment(struct thinning *t, const struct journal *j, size_t index)
 {
-    struct loaded l = { 0 };
-    struct record r;
+    struct loaded_records l = { 0 };
+    struct history_record r;
     const size_t count = journal_load(j, index, 1, &l) ? loaded_count(&l) : 0;
 
     for (size_t i = 0; i < count; i++) {
@@ -101,7 +101,7 @@ static void choose_share(struct thinning *t, const struct journal *j)
     for (size_t i = 0; i < t->size; i++) t->nodes[i].bytes = 0;
 }
 
-static enum verdict judge(void *ctx, const struct record *r)
+static enum record_verdict judge(void *ctx, const struct history_record *r)
 {
     const struct cut *cut = ctx;
     struct usage *u = slot_of(cut->thinning, hash_of(cut->thinning, r, cut->seed));

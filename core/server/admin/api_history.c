@@ -92,7 +92,8 @@ static void put_value(struct buf *out, const struct api_request *q, const char *
     buf_put_u8(out, '}');
 }
 
-static void put_change(struct buf *out, const struct api_request *q, const struct record *r)
+static void put_change(struct buf *out, const struct api_request *q,
+                       const struct history_record *r)
 {
     json_text(out, "kind", bytes_str(history_kind_name(r->kind)));
     json_id(out, "zxid", r->zxid);
@@ -110,7 +111,7 @@ static void put_changes(struct buf *out, const struct api_request *q,
                         const struct api_history *h)
 {
     struct api_list list;
-    struct record r;
+    struct history_record r;
     struct buf next = { 0 };
     bool is_partial = false;
 

@@ -81,7 +81,7 @@ static bool passes_current_acls(struct kv_view *view, struct acl_subject subject
 }
 
 bool history_read_shows(struct service *s, const struct history_read *read,
-                        const struct record *r)
+                        const struct history_record *r)
 {
     struct queries *q = driver_queries(s->driver);
     const struct bytes top = read->query.search.path;

@@ -25,7 +25,7 @@ struct history_read {
 int history_read_start(struct service *s, struct history_read *read);
 /* Whether the user may now see a record that the search found. */
 bool history_read_shows(struct service *s, const struct history_read *read,
-                        const struct record *r);
+                        const struct history_record *r);
 /* The word for a record's kind in the protocol. */
 const char *history_kind_name(enum record_kind kind);
 

@@ -82,7 +82,7 @@ static bool changes_later(const struct past_values *p, const struct copy *c)
 
 /* `r` is the first record after the copy, or NULL. Returns what is wrong, or NULL. */
 static const char *mistake(const struct past_values *p, const struct copy *c,
-                           const struct record *r)
+                           const struct history_record *r)
 {
     if (r == NULL) return changes_later(p, c) ? "V1: omits a later change" : NULL;
     if (r->kind > RECORD_DELETE) {
@@ -104,7 +104,7 @@ static void check(struct server *n, const struct copy *c, uint64_t zxid)
                               .kind = SEARCH_AFTER_ZXID,
                               .after = c->zxid };
     struct buf found = { 0 };
-    struct record r;
+    struct history_record r;
 
     (void) memory_history_search(&p->history, &q, &found);
     struct reader all = reader_of(buf_bytes(&found));

@@ -85,7 +85,7 @@ static const char *kinds(const char *path, bool recursive)
                         .limit = 7,
                         .recursive = recursive };
     struct buf found = { 0 };
-    struct record r;
+    struct history_record r;
     size_t count = 0;
 
     recorder_reach(&history.recorder, &state.view, zxid, zxid);

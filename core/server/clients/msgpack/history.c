@@ -108,7 +108,7 @@ static void put_text(struct buf *out, const char *name, struct bytes text)
     pack_message(out, text.len > 0 ? text : BYTES_LIT(""));
 }
 
-static void put_entry(struct buf *out, const struct record *r, struct bytes top)
+static void put_entry(struct buf *out, const struct history_record *r, struct bytes top)
 {
     const bool is_change = r->kind <= RECORD_DELETE, is_gap = r->kind == RECORD_GAP;
     const bool has_author = is_change || record_is_erasure(r);
@@ -142,7 +142,7 @@ static void answer_page(struct conn *c, const struct asked *a)
 {
     const struct history_query *q = &a->read.query;
     struct list_out changes = { 0 };
-    struct record r, last = { 0 };
+    struct history_record r, last = { 0 };
     bool is_partial = false;
 
     for (struct reader all = reader_of(buf_bytes(&q->found)); record_peek(&all, &r);
@@ -198,7 +198,7 @@ static void answer_value(struct conn *c, const struct asked *a)
 {
     const struct search *q = &a->read.query.search;
     struct reader found = reader_of(buf_bytes(&a->read.query.found));
-    struct record r = { 0 };
+    struct history_record r = { 0 };
     int code = 0;
 
     if (!record_peek(&found, &r) || !record_decode_rest(&r) ||
