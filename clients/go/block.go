@@ -12,6 +12,7 @@ type scopedTask struct {
 	scope
 	grant     *Grant
 	cancel    context.CancelFunc
+	ownDone   <-chan struct{} // of the task's context; nil if the application can cancel that
 	goroutine string
 	outer     *scopedTask // the task under the same grant that this one is nested in
 	excused   bool        // Close no longer waits: the task has called it, or has taken too long
@@ -71,6 +72,9 @@ func (g *Grant) do(ctx context.Context, task func(context.Context, *Grant) error
 	taskCtx, cancel := context.WithCancel(b.scope.attach(ctx, g))
 	defer cancel()
 	b.cancel = cancel
+	if !isCancellable(ctx) {
+		b.ownDone = taskCtx.Done()
+	}
 	switch entered, inUse := b.enter(); {
 	case inUse:
 		return newError("lock_lost", "%s is in use by the Do of another goroutine, and a grant serves only one: "+

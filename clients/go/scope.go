@@ -91,7 +91,7 @@ func (c *Client) enclosingGrants(ctx context.Context, innermost *scope) (enclosi
 // whileBlocked adds the guards that tell the leader which grants stay held during an unlimited wait:
 // those of the tasks that run on the calling goroutine. The guard of the root node announces them.
 func (c *Client) whileBlocked(ctx context.Context, with []Option) []Option {
-	if _, limited := ctx.Deadline(); limited || scopeOf(ctx) == nil {
+	if _, limited := ctx.Deadline(); limited || scopeOf(ctx) == nil || isCancellable(ctx) {
 		return with
 	}
 	guards, goroutine := []any{[]any{completePath("/"), int64(0)}}, goroutineName()
@@ -111,6 +111,17 @@ func (c *Client) whileBlocked(ctx context.Context, with []Option) []Option {
 			options["guard"] = append(given[:len(given):len(given)], guards...)
 		}
 	})
+}
+
+// isCancellable reports whether anything but the end of an enclosing task's grant can cancel ctx.
+func isCancellable(ctx context.Context) bool {
+	done := ctx.Done()
+	for s := scopeOf(ctx); s != nil; s = s.parent {
+		if s.task != nil && s.task.ownDone == done {
+			return false
+		}
+	}
+	return done != nil
 }
 
 // checkEnded returns nil if a grant that has ended no longer guards the scope. It releases the mutex

@@ -26,7 +26,7 @@ def test_one_of_two_threads_with_opposite_orders_is_failed(client, path):
     assert path + "a" in error.message and path + "b" in error.message
 
 
-def test_a_task_is_failed_only_in_its_own_block_and_without_a_timer(server, path):
+def test_a_task_is_failed_only_in_its_own_block(server, path):
     async def own_block(client):
         async with client.lock(path + "a"):
             with pytest.raises(tidelock.Deadlock):
@@ -38,17 +38,29 @@ def test_a_task_is_failed_only_in_its_own_block_and_without_a_timer(server, path
             await asyncio.sleep(PAST_DETECTION_S)
         await (await task).release()
 
-    async def limited(client):
-        async with client.lock(path + "c"):
-            with pytest.raises(asyncio.TimeoutError):
-                if hasattr(asyncio, "timeout"):
-                    async with asyncio.timeout(PAST_DETECTION_S):
-                        await client.lock(path + "c")
-                await asyncio.wait_for(client.lock(path + "c"), PAST_DETECTION_S)
+    async def cancel_later(work):  # `wait_for` would be a time limit
+        await asyncio.sleep(30)
+        work.cancel()
 
     async def main():
         async with tidelock.AsyncClient(server.address) as client:
-            await asyncio.wait_for(
-                asyncio.gather(own_block(client), started_task(client), limited(client)), 30)
+            work = asyncio.gather(own_block(client), started_task(client))
+            watchdog = asyncio.ensure_future(cancel_later(work))
+            await work
+            watchdog.cancel()
+
+    asyncio.run(main())
+
+
+def test_a_task_is_not_failed_if_a_timer_can_reach_it(server, path):
+    async def nest(client, name):
+        async with client.lock(path + name):
+            await client.lock(path + name)
+
+    async def main():
+        async with tidelock.AsyncClient(server.address) as client:
+            tasks = [asyncio.ensure_future(nest(client, name)) for name in "ab"]
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(asyncio.gather(*tasks), PAST_DETECTION_S)
 
     asyncio.run(main())

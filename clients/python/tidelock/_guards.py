@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Dict, List, Optional, Protocol, Sequence,
 
 from ._core.grants import Hold
 from ._core.prefix import Prefix
+from ._fork import Inheritable
 from .cancel import active_scopes
 from .errors import Error, make_error
 
@@ -133,16 +134,17 @@ def of_blocked_caller(client: object) -> Nodes:
 
 
 def _may_time_out(task: Any) -> bool:
-    """Whether a timer may cancel the task, as in `asyncio.timeout`. There is no public way to ask."""
+    """Whether the loop has a timer other than a sleep or a client's. There is no public way to ask.
+
+    Any such timer may end the task, because a cancellation passes through `gather` and `wait_for`.
+    """
     timers = getattr(task.get_loop(), "_scheduled", None)
     if timers is None:
         return True
-    for timer in timers:
-        target = getattr(getattr(timer, "_callback", None), "__self__", None)
-        if any(each is task for each in (target, getattr(target, "_task", None),
-                                         getattr(target, "_host_task", None))):
-            return True
-    return False
+    callbacks = (getattr(timer, "_callback", None) for timer in timers if not timer.cancelled())
+    return any(getattr(callback, "__name__", "") != "_set_result_unless_cancelled"
+               and not isinstance(getattr(callback, "__self__", None), Inheritable)
+               for callback in callbacks)
 
 
 def _current_task() -> object:
