@@ -45,6 +45,19 @@ def test_a_child_does_not_keep_the_connection_open(client):
     assert link == os.devnull
 
 
+def test_the_blocking_client_loads_neither_asyncio_nor_ssl(server, path):
+    program = """
+        import sys, tidelock
+        with tidelock.Client(sys.argv[1]) as client, client.mutex(sys.argv[2]):
+            client.lock(sys.argv[2] + "-inner").release()
+        assert not {"asyncio", "ssl"} & set(sys.modules)
+        assert all(hasattr(tidelock, name) and name in dir(tidelock) for name in tidelock.__all__)
+        assert not hasattr(tidelock, "AsyncNothing")
+    """
+    subprocess.run([sys.executable, "-c", textwrap.dedent(program), server.address, path],
+                   check=True, timeout=60)
+
+
 def test_gevent_runs_several_clients_and_forks(server, path):
     pytest.importorskip("gevent")
     program = """

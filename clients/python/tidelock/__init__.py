@@ -9,13 +9,10 @@
 `Client` blocks, and `AsyncClient` has the same methods for asyncio. Both move to another server
 when one fails, and apply each write only once. Every failure is an `Error`.
 """
+import typing as _typing
+
 from ._core.codec import pack, unpack
 from ._guards import UNGUARDED, Guard
-from .async_client import AsyncClient
-from .async_grants import (Acquisition, AsyncClaim, AsyncGrant, AsyncLoopTerm, AsyncMembership,
-                           AsyncPartition, AsyncReadLock, AsyncTerm, AsyncWriteLock)
-from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
-from .async_watches import AsyncFollower, AsyncWatch
 from .cancel import CancelScope
 from .client import Client, Pending
 from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Deadlock, Error,
@@ -23,7 +20,7 @@ from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, De
                      Refused, SessionExpired, Timeout, TooLarge, Unavailable)
 from .grants import Claim, Grant, LoopTerm, Membership, Partition, ReadLock, Term, WriteLock
 from .mirrors import AsyncMirror, Mirror
-from .mutexes import AsyncMutex, Mutex
+from .mutexes import Mutex
 from .recipes import Config, Counter, Queue, Registry
 from .registrations import AsyncRegistration, Registration
 from .telemetry import HoldEvent, LossEvent, RequestEvent, TelemetryEvent, WaitEvent
@@ -47,3 +44,23 @@ __all__ = [
     "Status", "HoldEvent", "LossEvent", "RequestEvent", "TelemetryEvent", "WaitEvent",
     "UNGUARDED", "Deadlock", "AsyncPartition", "Partition",
 ]
+
+if _typing.TYPE_CHECKING:
+    from .async_client import AsyncClient
+    from .async_grants import (Acquisition, AsyncClaim, AsyncGrant, AsyncLoopTerm, AsyncMembership,
+                               AsyncPartition, AsyncReadLock, AsyncTerm, AsyncWriteLock)
+    from .async_mutexes import AsyncMutex
+    from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
+    from .async_watches import AsyncFollower, AsyncWatch
+else:
+    def __getattr__(name: str) -> object:
+        """Loads the asyncio client on first use, because asyncio doubles the time of the import."""
+        if name in __all__:
+            from . import async_client, async_grants, async_mutexes, async_recipes, async_watches
+            for module in async_client, async_grants, async_mutexes, async_recipes, async_watches:
+                if hasattr(module, name):
+                    return globals().setdefault(name, getattr(module, name))
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+    def __dir__() -> _typing.List[str]:
+        return sorted({*globals(), *__all__})

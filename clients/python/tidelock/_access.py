@@ -5,14 +5,15 @@ import logging
 import os
 import re
 import socket
-import ssl
 import stat
 import sys
-from typing import Callable, Dict, List, Optional, Sequence, Tuple, Union
+from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
 from ._log import log_later
-from ._tls import BLOCK, make_context
 from .errors import Error, make_error
+
+if TYPE_CHECKING:
+    import ssl
 
 Servers = Union[str, Sequence[str], None]
 File = Union[str, "os.PathLike[str]", None]
@@ -20,6 +21,7 @@ Credentials = Union[str, bytes, Callable[[], Union[str, bytes]], None]
 
 DEFAULT_PORT = 7400
 FILE_BYTES_MAX = 16 << 20
+PEM_BLOCK = re.compile(rb"-----BEGIN ([^\r\n]+?)-----(.*?)-----END \1-----", re.S)
 _ADDRESS = re.compile(r"(?:\[([0-9A-Fa-f:.]+(?:%\w+)?)\]|([^:\[\]/\x00-\x20]+))(?::([0-9]{1,5}))?")
 _OPTION = "the option `credentials`"
 _FILE_TEXT = re.compile(r"\n|-----BEGIN |^\s*key\s*=")
@@ -76,7 +78,7 @@ class Access:
 
     def _load(self) -> Tuple[List[str], Dict[str, str], Optional[ssl.SSLContext]]:
         text = _read_files(self.files) if self.credentials is None else self._fetch()
-        settings = _parse_settings(BLOCK.sub(b"\n", text).decode(), self.source)
+        settings = _parse_settings(PEM_BLOCK.sub(b"\n", text).decode(), self.source)
         servers = _parse_servers(self.given, "the option `servers`") if self.given \
             else _parse_servers(settings["servers"], self.source) if settings.get("servers") \
             else _parse_servers(self.fallback, "TIDELOCK_SERVERS")
@@ -85,6 +87,9 @@ class Access:
             source, text = ", ".join(self.ca_files), _read_files(self.ca_files)
         if not text:
             return servers, settings, None
+        import ssl  # only now, because loading OpenSSL is slow
+
+        from ._tls import make_context
         cached = self.cached
         # gevent may have replaced the class since then, in a worker of a preloaded application.
         if not cached or cached[0] != text or type(cached[1]) is not ssl.SSLContext:

@@ -4,7 +4,7 @@ from __future__ import annotations
 import inspect
 import logging
 import traceback
-from typing import Any, Dict, List, Optional, Sequence, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, TypeVar, Union
 
 from . import _guards
 from . import _operations as ops
@@ -18,14 +18,16 @@ from ._core.request import Request, Write
 from ._core.timers import clock
 from ._core.watches import Item, Subscription, event_size
 from ._guards import IMPLICIT, Fence, Guard, Nodes
-from ._loop_driver import LoopDriver
 from ._thread_driver import ThreadDriver
 from .errors import Error, copy_error, make_error
 from .telemetry import TelemetryHook
 from .values import Event, State, Status
 
+if TYPE_CHECKING:
+    from ._loop_driver import LoopDriver
+
 T = TypeVar("T")
-Driver = Union[ThreadDriver, LoopDriver]
+Driver = Union[ThreadDriver, "LoopDriver"]
 
 _FAILURE_LENGTH_MAX = 1024  # the queue keeps no more
 

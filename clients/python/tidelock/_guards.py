@@ -4,9 +4,9 @@ A block's fence is in a context variable, so the tasks that the block starts inh
 """
 from __future__ import annotations
 
-import asyncio
 import contextvars
 import enum
+import sys
 import threading
 from typing import TYPE_CHECKING, Any, Dict, List, Optional, Protocol, Sequence, Tuple, Union
 
@@ -149,8 +149,8 @@ def _may_time_out(task: Any) -> bool:
 
 def _current_task() -> object:
     try:
-        return asyncio.current_task()
-    except RuntimeError:  # this thread has no event loop
+        return sys.modules["asyncio"].current_task()
+    except (KeyError, AttributeError, RuntimeError):  # asyncio is not loaded, or has no loop here
         return None
 
 

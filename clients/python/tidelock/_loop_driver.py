@@ -18,8 +18,8 @@ from ._fork import Inheritable
 from ._guards import leave_all_blocks
 from ._log import log_later
 from ._operations import Operation
-from ._sockets import survey
-from ._tls import as_rejection, verify_server
+from ._sockets import as_rejection, survey
+from ._tls import verify_server
 from .errors import Error, make_error
 
 T = TypeVar("T")

@@ -1,8 +1,9 @@
-"""Blocking socket operations, for threads other than the engine's."""
+"""Blocking socket operations, for threads other than the engine's, and the errors of sockets."""
 from __future__ import annotations
 
 import contextlib
 import socket
+import sys
 import threading
 from typing import Any, Callable, List
 
@@ -11,8 +12,7 @@ from ._core.codec import encode, new_unpacker
 from ._core.nearest import PINGS, Sample
 from ._core.timers import clock
 from ._fork import Inheritable
-from ._tls import verify_server
-from .errors import Error
+from .errors import Error, make_error
 
 PROBE_TIMEOUT_S = 3  # for each step
 
@@ -29,6 +29,7 @@ def open_socket(target: Target, timeout: float) -> socket.socket:
         else:
             opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if target.context:
+            from ._tls import verify_server
             opened = secured = target.context.wrap_socket(opened,
                                                           server_hostname=target.server_name)
             verify_server(secured.getpeercert(), target.server_name, target.cluster)
@@ -37,6 +38,25 @@ def open_socket(target: Target, timeout: float) -> socket.socket:
     except BaseException:
         opened.close()
         raise
+
+
+def _is_tls_error(cause: BaseException, *codes: str) -> bool:
+    """A client without TLS does not load the ssl module."""
+    ssl: Any = sys.modules.get("ssl")
+    return isinstance(cause, getattr(ssl, "SSLError", ())) \
+        and any(getattr(cause, "errno") == getattr(ssl, code) for code in codes)
+
+
+def would_block(cause: OSError) -> bool:
+    return isinstance(cause, BlockingIOError) \
+        or _is_tls_error(cause, "SSL_ERROR_WANT_READ", "SSL_ERROR_WANT_WRITE")
+
+
+def as_rejection(cause: BaseException) -> BaseException:
+    """Turns a TLS failure that a retry would not fix into an `Error`."""
+    if _is_tls_error(cause, "SSL_ERROR_SSL") and "EOF" not in str(cause):
+        return make_error("unreachable", f"the TLS handshake failed: {cause}")
+    return cause
 
 
 def survey(access: Access, samples: List[Sample], done: Callable[[], object]) -> None:

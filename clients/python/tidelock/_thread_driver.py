@@ -11,7 +11,6 @@ import collections
 import functools
 import selectors
 import socket
-import ssl
 import threading
 import weakref
 from typing import Any, Callable, Deque, Dict, List, Optional, Tuple, TypeVar
@@ -26,8 +25,7 @@ from ._core.timers import clock
 from ._fork import Inheritable
 from ._log import log_later
 from ._operations import Operation
-from ._sockets import open_socket, survey
-from ._tls import as_rejection
+from ._sockets import as_rejection, open_socket, survey, would_block
 from .cancel import active_scopes
 from .errors import Error, make_error
 
@@ -36,7 +34,6 @@ READ_BYTES = 1 << 16
 SLEEP_S_MAX = 3600
 LINGER_S = 1  # for the library's threads to end
 EVENTS_PAUSE_S = 0.02  # starting a thread for each event would cost as much as a request
-_WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 _drivers: weakref.WeakSet[ThreadDriver] = weakref.WeakSet()
 
 
@@ -272,10 +269,9 @@ class ThreadDriver(Inheritable):
     def _receive(self, connection: Connection, opened: socket.socket) -> None:
         try:
             data = opened.recv(READ_BYTES)
-        except _WOULD_BLOCK:
-            return
         except OSError as cause:
-            self.engine.link.failed(connection, as_rejection(cause))
+            if not would_block(cause):
+                self.engine.link.failed(connection, as_rejection(cause))
             return
         if data:
             self.engine.receive(connection, data)
@@ -288,10 +284,9 @@ class ThreadDriver(Inheritable):
             while channel.unsent or connection.output:
                 channel.unsent = channel.unsent or memoryview(connection.take_output())
                 channel.unsent = channel.unsent[opened.send(channel.unsent):]
-        except _WOULD_BLOCK:
-            pass
-        except OSError:  # the next read reports the failure, after the server's last messages
-            channel.unsent = memoryview(b"")
+        except OSError as cause:
+            if not would_block(cause):  # the next read reports it, after the server's last messages
+                channel.unsent = memoryview(b"")
         interest = selectors.EVENT_READ | (selectors.EVENT_WRITE if channel.unsent else 0)
         if interest != channel.interest:
             channel.interest = interest

@@ -11,10 +11,10 @@ import ssl
 import tempfile
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
+from ._access import PEM_BLOCK
 from .errors import make_error
 
 MFD_CLOEXEC = 1
-BLOCK = re.compile(rb"-----BEGIN ([^\r\n]+?)-----(.*?)-----END \1-----", re.S)
 ROLE = "tidelock:server:"  # precedes the cluster's name in certificates of `tidelock cert new`
 PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which needs Python 3.10
 
@@ -46,7 +46,7 @@ def make_context(text: bytes, file: str) -> ssl.SSLContext:
 
 
 def _read_blocks(text: bytes) -> Tuple[List[Certificate], bytes]:
-    blocks = BLOCK.findall(text)
+    blocks = PEM_BLOCK.findall(text)
     if len(blocks) != text.count(b"-----BEGIN "):
         raise ValueError("a PEM block is incomplete: copy the whole file")
     certificates, keys = [], []
@@ -186,11 +186,3 @@ def _ip_address(text: str) -> object:
         return ipaddress.ip_address(text.strip())
     except ValueError:
         return None
-
-
-def as_rejection(cause: BaseException) -> BaseException:
-    """Turns a TLS failure that a retry would not fix into an `Error`."""
-    if isinstance(cause, ssl.SSLError) and cause.errno == ssl.SSL_ERROR_SSL \
-            and "EOF" not in str(cause):
-        return make_error("unreachable", f"the TLS handshake failed: {cause}")
-    return cause

@@ -9,6 +9,7 @@ from typing import (Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Cor
 
 from . import _operations as ops
 from ._access import Credentials, File, Servers
+from ._async_partitions import TaskPartitions
 from ._base import BaseClient
 from ._core.engine import Engine
 from ._core.request import Close
@@ -18,14 +19,13 @@ from ._guards import IMPLICIT, Guard
 from ._leadership import Candidate
 from ._loop_driver import LoopDriver
 from ._operations import Operation
-from ._partitions import TaskPartitions
 from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncPartition, AsyncReadLock,
                            AsyncTerm, AsyncWriteLock, acquisition, must_be_awaited)
+from .async_mutexes import AsyncMutex
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
 from .errors import LockLost, make_error
 from .mirrors import AsyncMirror
-from .mutexes import AsyncMutex
 from .telemetry import TelemetryHook
 from .values import Data, Leader, Node, State
 

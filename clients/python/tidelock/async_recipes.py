@@ -4,10 +4,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Awaitable, Callable, List, Optional, Union
 
 from . import _operations as ops
+from ._async_workers import TaskWorker
 from ._base import BaseRecipe
 from ._followers import ConfigSource, MemberSource
 from ._guards import IMPLICIT, Guard
-from ._workers import TaskWorker
 from .async_grants import Acquisition, AsyncClaim, AsyncMembership, acquisition, must_be_awaited
 from .async_watches import AsyncFollower
 from .registrations import AsyncRegistration

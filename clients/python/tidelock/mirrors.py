@@ -2,20 +2,22 @@
 from __future__ import annotations
 
 import math
-from typing import Any, Generic, List, Optional, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, List, Optional, TypeVar
 
 from . import _operations as ops
 from ._core.codec import encode
 from ._core.mirror import Replica, is_within
 from ._core.prefix import PATH_BYTES_MAX
 from ._core.timers import clock
-from ._loop_driver import LoopDriver
 from ._operations import Operation
 from ._thread_driver import ThreadDriver
 from .errors import make_error, name_subject
 from .values import MirrorNode, MirrorStats
 
-D = TypeVar("D", ThreadDriver, LoopDriver)
+if TYPE_CHECKING:
+    from ._loop_driver import LoopDriver
+
+D = TypeVar("D", ThreadDriver, "LoopDriver")
 _ASK_SERVER = object()
 
 
@@ -139,7 +141,7 @@ class Mirror(_BaseMirror[ThreadDriver]):
         self.close()
 
 
-class AsyncMirror(_BaseMirror[LoopDriver]):
+class AsyncMirror(_BaseMirror["LoopDriver"]):
     """The `Mirror` of an `AsyncClient`. A read from memory does not yield to the event loop.
 
     While the event loop is blocked, a linearizable mirror delays writers until its lease expires.

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import math
-from typing import Any, Dict, Generic, Optional, TypeVar
+from typing import TYPE_CHECKING, Any, Dict, Generic, Optional, TypeVar
 
 from . import _operations as ops
 from ._core.codec import encode
@@ -11,13 +11,15 @@ from ._core.grants import Hold
 from ._core.loops import Loop
 from ._core.request import Control, Pause, Request, Write
 from ._core.timers import clock
-from ._loop_driver import LoopDriver
 from ._operations import Operation
 from ._thread_driver import ThreadDriver
 from .errors import Error, Refused, copy_error, make_error
 from .values import MemberState
 
-D = TypeVar("D", ThreadDriver, LoopDriver)
+if TYPE_CHECKING:
+    from ._loop_driver import LoopDriver
+
+D = TypeVar("D", ThreadDriver, "LoopDriver")
 POLL_S = 0.02
 _ENDED = ("guard_failed", "session_expired")  # the next join makes up for such a call
 
@@ -221,7 +223,7 @@ class Registration(_BaseRegistration[ThreadDriver]):
         self.close()
 
 
-class AsyncRegistration(_BaseRegistration[LoopDriver]):
+class AsyncRegistration(_BaseRegistration["LoopDriver"]):
     """The `Registration` of an `AsyncClient`."""
 
     async def wait(self, timeout: Optional[float] = None) -> bool:
