@@ -148,7 +148,10 @@ func (p *partitionLoop) own(ctx context.Context, member *Grant, number int) erro
 				attempts.enter(loopWaiting)
 				continue
 			}
-		} else if !isTransient(err) && Name(err) != "refused" { // after a refusal, follow learns of the change
+		} else if Code(err) == "not_assigned" { // follow is about to stop this run
+			sleep(ctx, loopPauseMin)
+			continue
+		} else if !isTransient(err) && Name(err) != "refused" { // after a refusal, follow learns that the member is gone
 			return err
 		}
 		if err = attempts.backOff(ctx, operation, err); err != nil {

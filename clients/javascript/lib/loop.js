@@ -49,16 +49,18 @@ class Loop {
     return pause
   }
 
-  /** Reports a failure and pauses. The signal and the client's close end the pause early, without an error. */
-  async backOff (operation, error, signal) {
-    const pause = this.failed(operation, error.message)
+  /** Reports a failure and pauses. */
+  backOff (operation, error, signal) { return this.pause(this.failed(operation, error.message), signal) }
+
+  /** The signal and the client's close end the pause early, without an error. */
+  async pause (ms, signal) {
     if (signal?.aborted || this.#core.isClosed) return
     let cleanups = []
     await new Promise(resolve => {
-      cleanups = [after(pause, resolve, true), onAbort(signal, resolve), onAbort(this.#core.closeSignal, resolve)]
+      cleanups = [after(ms, resolve, true), onAbort(signal, resolve), onAbort(this.#core.closeSignal, resolve)]
     })
     cleanups.forEach(cleanup => cleanup())
   }
 }
 
-module.exports = { Loop }
+module.exports = { Loop, PAUSE_MS_MIN }

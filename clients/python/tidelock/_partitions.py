@@ -16,7 +16,7 @@ from . import _guards
 from . import _operations as ops
 from ._base import BaseClient, Driver, describe_failure
 from ._core.grants import Hold
-from ._core.loops import Loop
+from ._core.loops import PAUSE_S_MIN, Loop
 from ._core.request import Pause
 from ._core.timers import clock
 from ._operations import Operation
@@ -52,7 +52,10 @@ class _Slot:
             except Error as error:
                 if self.is_stopped or self.owner.engine.closing:
                     break
-                # A refusal means that the assignment has changed, which will stop this slot.
+                if isinstance(error, Refused) and error.code == "not_assigned":
+                    self.next_at = clock() + PAUSE_S_MIN  # `follow` is about to stop this slot
+                    continue
+                # After another refusal, `follow` learns that the member is gone.
                 if not isinstance(error, Refused) and not self.backoff.survives(error):
                     raise
                 self.pause("partitions.acquire", str(error))

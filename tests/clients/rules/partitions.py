@@ -103,6 +103,29 @@ def a_partition_that_moves_on_withdraws_its_acquisition(s: Context) -> None:
 
 
 @rule
+def a_reassigned_partition_is_no_failure(s: Context) -> None:
+    """`not_assigned` can overtake the news of the assignment. Log nothing, and retry after a pause,
+    because the partition may come back before the loop has seen it leave."""
+    first = s.call("partitions.join", "group", count=1)
+    grant = take(s, first, 0)
+    s.connect(log=True)
+    loop = s.driver.begin("partitions", s.at("group"), {"count": 1})
+    wait_for(lambda: results(s, "partitions.assigned"), "the loop reads its assignment")
+    release(s, first)
+    waiting, = wait_for(lambda: [r for r in s.requests("call")
+                                 if r.args[0] == "partitions.acquire"], "the loop acquires")
+    stored = s.other.insist("get", s.at("group/assignment"))["data"]
+    s.other.write("set", s.at("group/assignment"), stored[:8] + bytes(8))  # no call waits for this
+    release(s, grant)
+    wait_for(lambda: waiting.done, "the acquisition ends", 10)
+    same(waiting.result, None, "the result of the acquisition")
+    s.other.write("set", s.at("group/assignment"), stored)
+    s.expect_event("entered", 0)
+    same(events(s, "log", "retrying"), [], "the logged failures")
+    stop(s, loop, 0)
+
+
+@rule
 def a_partitions_task_is_restarted(s: Context) -> None:
     """That applies to a task that returns, fails or loses its grant. A task that outlasts its lost
     grant cannot write, and its successor in the same client waits for it."""

@@ -11,7 +11,7 @@
 
 const { createError } = require('../errors')
 const { Grant, acquire, checkWork, describeFailure } = require('../grant')
-const { Loop } = require('../loop')
+const { Loop, PAUSE_MS_MIN } = require('../loop')
 const { OWN, call, checkOptions } = require('../operations')
 const { getCore, holding, interrupt, runBlock } = require('../symbols')
 const { checkSignal, onAbort } = require('../time')
@@ -132,7 +132,11 @@ class PartitionsLoop {
         partition = await acquire(this.#client, 'partitions.acquire', args, { signal }, { Class: Partition })
       } catch (error) {
         if (!isWanted()) return
-        // A refusal means that the assignment has changed, which will stop this slot.
+        if (error.reason === 'not_assigned') { // #follow is about to stop this slot
+          await backoff.pause(PAUSE_MS_MIN, signal)
+          continue
+        }
+        // After another refusal, #follow learns that the member is gone.
         if (!backoff.survives(error) && !['refused', 'no_node'].includes(error.code)) throw error
         await backoff.backOff('partitions.acquire', error, signal)
         continue

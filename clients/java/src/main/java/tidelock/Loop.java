@@ -12,7 +12,7 @@ import java.util.function.Consumer;
 final class Loop {
     /** A loop that is active for this long starts again with the shortest pause. */
     static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
-    private static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(100);
+    static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(100);
     /** The application sets its handler after the loop has started, so an early failure waits this long for it. */
     private static final long HANDLER_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final Set<String> TRANSIENT_ERRORS = Set.of("session_expired", "bad_secret", "lock_lost",

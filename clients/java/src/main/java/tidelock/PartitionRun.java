@@ -66,7 +66,10 @@ final class PartitionRun {
             if (!isWanted() || e.name.equals("interrupted")) {
                 return 0;
             }
-            // After a refusal, the owner learns of the change.
+            if (e instanceof TidelockException.Refused refused && "not_assigned".equals(refused.code())) {
+                return Loop.PAUSE_NANOS_MIN; // the owner is about to stop this run
+            }
+            // After another refusal, the owner learns that the member is gone.
             if (!Loop.isTransient(e) && !(e instanceof TidelockException.Refused)) {
                 throw e;
             }
