@@ -26,7 +26,7 @@ BUILD = Path(os.environ.get("TIDELOCK_BUILD") or HERE.parents[1] / "build").reso
 PAGE = HERE.parents[1] / "docs/internals/benchmarks.md"
 PAGE_START, PAGE_END = "<!-- client figures -->", "<!-- end of client figures -->"
 DEPTH = 64  # also in the load programs
-WARMUP_S = {"go": 0.3, "java": 4, "javascript": 2, "python": 0.3}  # for JIT compilers
+WARMUP_S = {"go": 0.3, "java": 4, "javascript": 2, "lua": 0.3, "python": 0.3}  # for JITs
 # A JVM optimizes code after a number of calls, so a fixed time would favour the faster side.
 LOCK_WARMUP_CYCLES = 10_000  # for each lock load
 
@@ -47,6 +47,7 @@ PIPELINED = {  # operation: language, API in the load program, title
             ("python", "start_set", "Python, `Client.start_write`")],
 }
 GUARDED = [("go", "set", "Go"), ("java", "set", "Java"), ("javascript", "set", "JavaScript"),
+           ("lua", "set", "Lua, one call at a time"),
            ("python", "async_set", "Python, `AsyncClient`")]
 # Suffixes of the API: no block, the guard of a lock without a block, and that lock's block.
 GUARDS = ("", "_explicit", "_implicit")
