@@ -9,6 +9,7 @@ import (
 const (
 	mirrorNodeBytes   = 256 // what a node counts for in addition to its path and data
 	mirrorReadableMax = 4096
+	mirrorEditsMax    = 64          // after more changes without a listing, sorting the names again is cheaper
 	mirrorPauseMax    = time.Minute // before a reload
 	pathBytesMax      = 1024
 
@@ -47,6 +48,30 @@ type mirrorEntry struct {
 	mzxid    int64
 	children map[string]struct{}
 	sorted   []string // nil until it is requested
+	edits    int      // of sorted, since it was last requested
+}
+
+// setChild adds or removes a child.
+func (e *mirrorEntry) setChild(name string, adds bool) {
+	if e.children == nil {
+		e.children = map[string]struct{}{}
+	}
+	if adds {
+		e.children[name] = struct{}{}
+	} else {
+		delete(e.children, name)
+	}
+	at := sort.SearchStrings(e.sorted, name)
+	exists := at < len(e.sorted) && e.sorted[at] == name
+	if e.edits++; e.sorted == nil || e.edits > mirrorEditsMax {
+		e.sorted = nil
+	} else if adds && !exists {
+		e.sorted = append(e.sorted, "")
+		copy(e.sorted[at+1:], e.sorted[at:])
+		e.sorted[at] = name
+	} else if !adds && exists {
+		e.sorted = append(e.sorted[:at], e.sorted[at+1:]...)
+	}
 }
 
 func (e *mirrorEntry) names() []string {
@@ -56,6 +81,7 @@ func (e *mirrorEntry) names() []string {
 		}
 		sort.Strings(e.sorted)
 	}
+	e.edits = 0
 	return e.sorted
 }
 
@@ -78,10 +104,7 @@ func (k *mirrorCopy) put(path string, data []byte, mzxid int64) {
 		k.nodes[path] = e
 		k.bytes += mirrorNodeBytes + len(path)
 		if parent, name := k.parent(path); parent != nil {
-			if parent.children == nil {
-				parent.children = map[string]struct{}{}
-			}
-			parent.children[name], parent.sorted = struct{}{}, nil
+			parent.setChild(name, true)
 		}
 	}
 	k.bytes += len(data) - len(e.data)
@@ -95,8 +118,7 @@ func (k *mirrorCopy) remove(path string) {
 		k.bytes -= mirrorNodeBytes + len(path) + len(e.data)
 		delete(k.nodes, path)
 		if parent, name := k.parent(path); parent != nil {
-			delete(parent.children, name)
-			parent.sorted = nil
+			parent.setChild(name, false)
 		}
 	}
 }

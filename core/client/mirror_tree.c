@@ -6,6 +6,9 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 
+/* After more changes without a listing, sorting the names again is cheaper. */
+enum { EDITS_MAX = 64 };
+
 void mirror_tree_init(struct mirror_tree *t, uint64_t seed)
 {
     *t = (struct mirror_tree){ .seed = seed };
@@ -33,6 +36,51 @@ static struct mirror_node *find_parent(const struct mirror_tree *t, struct bytes
     return mirror_tree_find(t, bytes_of(path.ptr, len));
 }
 
+static const char *name_of(const struct mirror_node *child)
+{
+    return strrchr(child->path, '/') + 1;
+}
+
+/* The offset of the first name that is not below `name`. */
+static size_t names_search(const struct buf *names, const char *name)
+{
+    const char *all = (const char *) names->ptr;
+    size_t low = 0, high = names->len;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        while (middle > low && all[middle - 1] != '\0') middle--;
+        if (strcmp(all + middle, name) < 0) {
+            low = middle + strlen(all + middle) + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* Keeps the parent's sorted names, if it has any, in step with a child that comes or goes. */
+static void names_edit(const struct mirror_node *child, bool adds)
+{
+    struct buf *names = &child->parent->names;
+
+    if (++child->parent->edits > EDITS_MAX) buf_fini(names);
+    if (names->len == 0) return;
+    const char *name = name_of(child);
+    const size_t size = strlen(name) + 1, at = names_search(names, name);
+
+    if (adds) {
+        buf_reserve(names, size);
+        memmove(names->ptr + at + size, names->ptr + at, names->len - at);
+        memcpy(names->ptr + at, name, size);
+        names->len += size;
+    } else {
+        names->len -= size;
+        memmove(names->ptr + at, names->ptr + at + size, names->len - at);
+    }
+}
+
 static struct mirror_node *node_add(struct mirror_tree *t, struct bytes path)
 {
     struct mirror_node *n = mem_zalloc(sizeof *n + path.len + 1);
@@ -45,7 +93,7 @@ static struct mirror_node *node_add(struct mirror_tree *t, struct bytes path)
     if (n->parent != NULL) {
         list_push(&n->parent->children, &n->sibling);
         n->parent->children_count++;
-        buf_fini(&n->parent->names);
+        names_edit(n, true);
     }
     list_push(&t->nodes, &n->all);
     table_add(&t->table, &n->link, hash_keyed(path, t->seed));
@@ -79,7 +127,7 @@ static void node_free(struct mirror_tree *t, struct mirror_node *n)
     if (n->parent != NULL) {
         list_remove(&n->sibling);
         n->parent->children_count--;
-        buf_fini(&n->parent->names);
+        names_edit(n, false);
     }
     list_remove(&n->all);
     table_remove(&t->table, &n->link);
@@ -111,15 +159,16 @@ static int compare_names(const void *a, const void *b)
 
 struct bytes mirror_node_names(struct mirror_node *n)
 {
-    if (n->names.len > 0 || n->children_count == 0) return buf_bytes(&n->names);
+    n->edits = 0;
+    if (n->children_count == 0) return (struct bytes){ 0 };
+    if (n->names.len > 0) return buf_bytes(&n->names);
 
     const char **names = mem_alloc(n->children_count * sizeof *names);
-    const size_t skipped = n->path_len == 1 ? 1 : n->path_len + 1;
     size_t count = 0;
 
     LIST_EACH(at, &n->children)
     {
-        names[count++] = CONTAINER_OF(at, struct mirror_node, sibling)->path + skipped;
+        names[count++] = name_of(CONTAINER_OF(at, struct mirror_node, sibling));
     }
     qsort(names, count, sizeof *names, compare_names);
     for (size_t i = 0; i < count; i++) buf_put(&n->names, names[i], strlen(names[i]) + 1);

@@ -20,6 +20,7 @@ struct mirror_node {
     char *data; /* NULL: null data. It ends with a zero byte beyond len */
     size_t len;
     struct buf names; /* the sorted names of the children; empty until they are requested */
+    size_t edits;     /* of `names`, since they were last requested */
     size_t children_count, path_len;
     char path[];
 };

@@ -12,6 +12,7 @@
 
 const { encodeBody } = require('./encode')
 const { Loop } = require('./loop')
+const { SortedNames } = require('./sorted-names')
 const { now } = require('./time')
 
 const NODE_BYTES = 256 // what a node counts for in addition to its path and data
@@ -59,9 +60,9 @@ class Copy {
     if (node) {
       this.bytes -= sizeOf(path, node.data)
     } else {
-      const parent = this.#changeParent(path)
-      if (parent) (parent.children ??= new Set()).add(nameOf(path))
-      this.nodes.set(path, node = { data: null, mzxid, children: null, sorted: null })
+      const parent = this.#parentOf(path)
+      if (parent) (parent.children ??= new SortedNames()).add(nameOf(path))
+      this.nodes.set(path, node = { data: null, mzxid, children: null })
     }
     this.bytes += sizeOf(path, data)
     node.data = data?.toString('latin1') ?? null
@@ -73,13 +74,11 @@ class Copy {
     if (!node) return
     this.bytes -= sizeOf(path, node.data)
     this.nodes.delete(path)
-    this.#changeParent(path)?.children?.delete(nameOf(path))
+    this.#parentOf(path)?.children?.delete(nameOf(path))
   }
 
-  #changeParent (path) {
-    const parent = path === '/' ? undefined : this.nodes.get(path.slice(0, path.lastIndexOf('/')) || '/')
-    if (parent) parent.sorted = null
-    return parent
+  #parentOf (path) {
+    return path === '/' ? undefined : this.nodes.get(path.slice(0, path.lastIndexOf('/')) || '/')
   }
 }
 

@@ -8,7 +8,6 @@ const { dispose, getCore } = require('./symbols')
 const { checkSignal } = require('./time')
 const { checkWellFormed } = require('./watch')
 
-const byBytes = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))
 /** Options such as `consistency` are not passed on, because a weaker read could be older than the bound. */
 const limitsOf = options => ({ timeout: options?.timeout, signal: options?.signal })
 
@@ -65,8 +64,7 @@ class Mirror {
   async children (path, options) {
     const node = this.#find(path, true, options)
     if (node === undefined) return this.#client.children(path, limitsOf(options))
-    existing(node, 'children', path).sorted ??= [...node.children ?? []].sort(byBytes)
-    return [...node.sorted]
+    return existing(node, 'children', path).children?.list() ?? []
   }
 
   close () {

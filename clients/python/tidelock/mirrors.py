@@ -84,7 +84,7 @@ class _BaseMirror(Generic[D]):
             return _ASK_SERVER  # here, a server lists nodes that the user may not read
         changes = engine.watches.changes
         node = copy.nodes.get(path)
-        found = sorted(copy.children.get(path, ())) if node and lists else node
+        found = list(copy.children.get(path, ())) if node and lists else node
         if changes % 2 or changes != engine.watches.changes:
             return _ASK_SERVER
         if node or copy.is_known_readable(path):

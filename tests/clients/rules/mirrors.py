@@ -1,7 +1,8 @@
 """Mirrors of subtrees."""
 import itertools
+import random
 import time
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Set
 
 from commands import Failed
 from context import Context, rule
@@ -101,6 +102,23 @@ def a_mirror_answers_from_memory_as_the_server_would(s: Context) -> None:
     unread = (s.at("unread-%d" % i) for i in itertools.count())
     wait_for(lambda: not s.driver.do("mirror_exists", next(unread)) and stats(s)["local"],
              "a linearizable mirror gives the first answer for a missing node from memory", 30)
+
+
+@rule
+def a_mirror_keeps_its_children_in_order(s: Context) -> None:
+    """That holds after few or many changes between two listings, and after an empty list."""
+    s.use(s.enter_context(Servers(1)))
+    names = [a + b for a in "ab\uff21\U0001f600" for b in ("", *map(str, range(20)))]
+    random.Random(0).shuffle(names)
+    present: Set[str] = set()
+    open_mirror(s, LONG_MS)
+    for changed in (names[:1], names[:1], names[:9], names[5:40], names[::3], names, names[1::2]):
+        expect_local(s, "children", s.path)
+        s.other.write("multi", [["delete", s.at(name)] if name in present
+                                else ["create", s.at(name), b""] for name in changed])
+        present.symmetric_difference_update(changed)
+        catch_up(s)
+    expect_local(s, "children", s.path)
 
 
 @rule

@@ -9,6 +9,7 @@
 """
 from __future__ import annotations
 
+import bisect
 import functools
 import math
 import re
@@ -44,7 +45,7 @@ class Copy:
     def __init__(self, connection: Connection, number: int) -> None:
         self.connection, self.number = connection, number
         self.nodes: Dict[str, MirrorNode] = {}
-        self.children: Dict[str, Set[str]] = {}
+        self.children: Dict[str, List[str]] = {}  # sorted
         self.readable: Set[str] = set()  # paths for which a server has returned `no_node`
         self.bytes = self.readable_bytes = 0
         self.sees_all = False  # no permissions apply to this connection
@@ -63,7 +64,7 @@ class Copy:
         self.nodes[path] = MirrorNode(data, mzxid)
         parent, _, name = path.rpartition("/")
         if name and not old:
-            self.children.setdefault(parent or "/", set()).add(name)
+            bisect.insort(self.children.setdefault(parent or "/", []), name)
 
     def remove(self, path: str) -> None:
         old = self.nodes.pop(path, None)
@@ -71,7 +72,7 @@ class Copy:
             self.bytes -= _size(path, old.data)
             parent, _, name = path.rpartition("/")
             siblings = self.children[parent or "/"]
-            siblings.discard(name)
+            del siblings[bisect.bisect_left(siblings, name)]
             if not siblings:
                 del self.children[parent or "/"]
 
