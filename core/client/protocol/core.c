@@ -37,6 +37,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     list_init(&c->watches);
     list_init(&c->chunks);
     list_init(&c->grants);
+    list_init(&c->grants_unchecked);
     c->seq_next = 1;
     c->due_ms = c->writes_retry_ms = c->acks.due_ms = NEVER;
     c->control_retry_ms = c->cancel_retry_ms = NEVER;
@@ -189,9 +190,11 @@ uint64_t client_core_tick(struct client_core *c, uint64_t now_ms)
     acks_tick(c, now_ms);
     watches_flush(c, now_ms);
 
+    const uint64_t check_ms = grants_tick(c, now_ms);
     const uint64_t late_ms = auxiliary_tick(c, now_ms);
     uint64_t next = control_next_ms(c);
 
+    if (check_ms < next) next = check_ms;
     if (late_ms < next) next = late_ms;
     if (acks_next_ms(c) < next) next = acks_next_ms(c);
     if (watches_next_ms(c) < next) next = watches_next_ms(c);

@@ -1,16 +1,22 @@
 /* grant.c -- detects that a grant's node was deleted. See client_core_grant_watch().
  *
  * On each connection, `grant.watch` checks that the node still exists, and the server then
- * sends `ephemeral_deleted` when it goes. This needs no permission. */
+ * sends `ephemeral_deleted` when it goes. This needs no permission.
+ *
+ * One successful `grant.watch` subscribes the connection to all deletions in the session. A later
+ * check only finds a node that was gone already, so it waits, and a brief hold needs none. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/client/protocol/inside.h"
 
+enum { CHECK_DELAY_MS = 10 };
+
 struct client_grant {
     struct table_link by_token; /* in core->grants_by_token, while `member` is linked */
     struct list member;         /* of core->grants, until its end is reported */
+    struct list unchecked;      /* of core->grants_unchecked, while its check waits */
     struct client_core *core;
     uint64_t token;
     uint64_t check;            /* the handle of its `grant.watch` request; 0: none */
@@ -29,6 +35,7 @@ static struct bytes path_of(const struct client_grant *g)
 
 static void cancel_check(struct client_grant *g)
 {
+    list_remove(&g->unchecked);
     client_core_cancel(g->core, g->check);
     g->check = 0;
 }
@@ -64,6 +71,8 @@ static void on_checked(void *ctx, int code, const char *message,
         g->core->wants_other = true;
     } else if (code != 0 || !rpc_is_true(rpc_member(result, "held"))) {
         report(g, code != 0 ? code : ERR_NO_NODE);
+    } else {
+        g->core->subscribed_session = g->core->session;
     }
 }
 
@@ -84,8 +93,33 @@ static void arm(struct client_grant *g)
     buf_fini(&params);
 }
 
+static void arm_soon(struct client_grant *g)
+{
+    struct client_core *c = g->core;
+
+    if (c->subscribed_session != c->session) {
+        arm(g);
+        return;
+    }
+    if (list_empty(&c->grants_unchecked)) c->grants_check_ms = c->now_ms + CHECK_DELAY_MS;
+    list_push(&c->grants_unchecked, &g->unchecked);
+}
+
+uint64_t grants_tick(struct client_core *c, uint64_t now_ms)
+{
+    while (!list_empty(&c->grants_unchecked)) {
+        struct client_grant *g = LIST_FIRST(&c->grants_unchecked, struct client_grant, unchecked);
+
+        if (now_ms < c->grants_check_ms) return c->grants_check_ms;
+        list_remove(&g->unchecked);
+        if (c->stage == CLIENT_READY && session_lives(c)) arm(g);
+    }
+    return NEVER;
+}
+
 void grants_connection_ready(struct client_core *c)
 {
+    c->subscribed_session = 0;
     LIST_EACH(at, &c->grants)
     {
         struct client_grant *g = CONTAINER_OF(at, struct client_grant, member);
@@ -190,10 +224,11 @@ struct client_grant *client_core_grant_watch(struct client_core *c, uint64_t now
     };
     memcpy(g->path, path.ptr, path.len);
     list_init(&g->member);
+    list_init(&g->unchecked);
     list_push(&c->grants, &g->member);
     table_add(&c->grants_by_token, &g->by_token, hash_u64(token, 0));
     c->now_ms = now_ms;
-    if (c->stage == CLIENT_READY && session_lives(c)) arm(g);
+    if (c->stage == CLIENT_READY && session_lives(c)) arm_soon(g);
     if (c->auxiliary.helper != NULL) share(g);
     return g;
 }

@@ -227,6 +227,9 @@ struct client_core {
 
     struct list grants;
     struct table grants_by_token;
+    struct list grants_unchecked; /* their `grant.watch` is sent at grants_check_ms */
+    uint64_t grants_check_ms;
+    uint64_t subscribed_session; /* this connection reports its deleted nodes; 0: none */
 
     struct list wanted, watches; /* those to be asked for; those asked for and armed */
     struct list chunks;
@@ -277,6 +280,7 @@ uint64_t acks_next_ms(const struct client_core *c);
 
 /* --- grant.c --- */
 void grants_connection_ready(struct client_core *c);
+uint64_t grants_tick(struct client_core *c, uint64_t now_ms); /* returns when it is due again */
 void grants_deleted_came(struct client_core *c, const msgpack_object *params);
 void grants_share(struct client_core *c);   /* with its new helper */
 void grants_unshare(struct client_core *c); /* before its helper goes */

@@ -317,6 +317,40 @@ static void a_grant_that_went_with_its_session_is_not_reported_as_deleted(void)
     close_core();
 }
 
+static struct client_grant *watch_grant(uint64_t token, int *ends)
+{
+    return client_core_grant_watch(core, now, BYTES_LIT("/a"), token, count_end, ends);
+}
+
+static void after_a_confirmed_grant_only_lasting_ones_are_checked(void)
+{
+    struct buf b = { 0 };
+    int ends = 0;
+
+    open_core(TIMEOUT_MS);
+    struct client_grant *first = watch_grant(5, &ends);
+
+    rpc_response_begin(&b, newest(METHOD_GRANT_WATCH)->msgid);
+    pack_map(&b, 1);
+    pack_cstr(&b, "held");
+    pack_bool(&b, true);
+    IS(say(&b), 0);
+    struct client_grant *lasting = watch_grant(6, &ends);
+
+    client_grant_free(watch_grant(7, &ends));
+    const uint64_t due_ms = tick(0);
+
+    IS(count_of(METHOD_GRANT_WATCH), 1);
+    OK(due_ms < now + 100);
+    (void) tick(due_ms - now);
+    IS(count_of(METHOD_GRANT_WATCH), 2);
+    IS(say_zxid(newest(METHOD_GRANT_WATCH), 9), 0); /* without `held` */
+    IS(ends, 1);
+    client_grant_free(first);
+    client_grant_free(lasting);
+    close_core();
+}
+
 static void a_close_waits_for_its_own_response(void)
 {
     open_core(TIMEOUT_MS);
@@ -495,6 +529,7 @@ int main(void)
     TEST(once_its_cluster_was_met_a_stranger_is_only_left);
     TEST(members_are_told_from_hello_and_from_notifications);
     TEST(a_grant_that_went_with_its_session_is_not_reported_as_deleted);
+    TEST(after_a_confirmed_grant_only_lasting_ones_are_checked);
     TEST(a_close_waits_for_its_own_response);
     TEST(members_are_not_asked_for_where_nobody_listens);
     TEST(a_list_of_members_of_the_wrong_shape_is_ignored);
