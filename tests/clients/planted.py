@@ -98,7 +98,7 @@ MUTANTS = [
     Mutant("go", *HASTY_CLOSE, GO + "close.go", "for len(c.blocks) > 0 && c.changed",
            "for false && c.changed"),
     Mutant("go", "a block does not guard its writes", [7], GO + "scope.go",
-           "if s.client != c ||", "if true ||"),
+           "if s.client != c || s.guard", "if true || s.guard"),
     Mutant("go", "a loss does not cancel the task", [3], GO + "grant.go", "b.cancel()", "_ = b"),
     Mutant("java", *RELEASE_IGNORED, JAVA + "Holds.java", "sent.showsLoss(value)", "false"),
     Mutant("java", *HASTY_CLOSE, JAVA + "Shutdown.java", "!workEnded.isDone() && keepsSession()",

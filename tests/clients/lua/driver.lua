@@ -74,7 +74,9 @@ local connection -- its options
 
 function commands.connect(_, where)
   for _, queue in pairs(tells) do queue.forgotten = true end
-  commands.close()
+  -- A second close would wait for the first, whose servers may be gone.
+  if c and not c.closing then commands.close() end
+  stop_polling()
   local is_ca <const> = where.access and not has_credentials(where.access)
   connection = { servers = where.servers, cluster = where.cluster, session = where.session_ms,
                  timeout_ms = where.timeout_ms, reopen_session = where.reopen, prefix = where.prefix,
