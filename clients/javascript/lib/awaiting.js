@@ -31,7 +31,7 @@ function countPromises (innermost) {
     block.pending++
   }
   try {
-    return promiseHooks.createHook({ init, before: onResolved, settled: onResolved })
+    return /** @type {() => void} */ (promiseHooks.createHook({ init, before: onResolved, settled: onResolved }))
   } catch {
     return () => {}
   }

@@ -108,7 +108,8 @@ static void arm_soon(struct client_grant *g)
 uint64_t grants_tick(struct client_core *c, uint64_t now_ms)
 {
     while (!list_empty(&c->grants_unchecked)) {
-        struct client_grant *g = LIST_FIRST(&c->grants_unchecked, struct client_grant, unchecked);
+        struct client_grant *g =
+            LIST_FIRST(&c->grants_unchecked, struct client_grant, unchecked);
 
         if (now_ms < c->grants_check_ms) return c->grants_check_ms;
         list_remove(&g->unchecked);
