@@ -381,7 +381,8 @@ int offsite_download_backup(const struct offsite *s, const struct offsite_run *t
     return CLI_FAILED;
 }
 
-/* Later slots count whichever cluster ID they have, because a successor's revocations do. */
+/* Later slots count whichever cluster ID they have, because a successor's revocations do. The last
+ * file of the backup's own cluster shows a restore that the archive ends there, and is not missing. */
 int offsite_download_archive(const struct offsite *s, const struct offsite_run *t,
                              const struct catalog_entry *backup)
 {
@@ -389,10 +390,16 @@ int offsite_download_archive(const struct offsite *s, const struct offsite_run *
     struct buf local = { 0 };
     int status = list_local(s, t->o, &local);
     struct buf here = ranges_of(&local);
+    const struct archived_file *last_own = NULL;
 
     EACH_FILE(f, &s->archived)
     {
-        if (status == 0 && f->last >= backup->slot && !is_covered(&here, f))
+        if (f->founding == backup->founding) last_own = f;
+    }
+    EACH_FILE(f, &s->archived)
+    {
+        if (status == 0 && (f->last >= backup->slot || f == last_own) &&
+            !is_covered(&here, f))
             status = download(s, t, s->archive, archived_path(s, f).text);
     }
     buf_fini(&local);
