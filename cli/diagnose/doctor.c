@@ -251,6 +251,8 @@ static void report_obsolete(struct findings *f, const struct options *o,
     const bool has_env = env != NULL && env[0] != '\0' && !options_given(o, FLAG_ACCESS);
     struct buf to_do = { 0 };
 
+    buf_put_text(&to_do, "if this host has yet to join, as after `tidelock deploy add` or "
+                         "`restore`, install its bundle. Otherwise, ");
     if (options_given(o, FLAG_SERVERS))
         buf_put_text(&to_do, "delete this obsolete address from --servers");
     else if (has_env || file == NULL)
@@ -321,8 +323,9 @@ static void report_silent(struct findings *f, size_t i, const char *address)
                 "it; check the server's `client` and `advertise` addresses, the firewall "
                 "and this client's credentials";
     } else if (has_quorum()) {
-        to_do = "start the server, or restart it if it hangs; if it is permanently lost, "
-                "remove it with `tidelock member remove`";
+        to_do =
+            "start the server, or restart it if it hangs; if it is permanently lost, "
+            "run `tidelock deploy replace` (without `deploy`: `tidelock member remove`)";
     }
     findings_add(f, FINDING_WARN, "connection", to_do, "%s does not respond: %s", address,
                  probes[i].why);
@@ -465,8 +468,16 @@ static int report_no_response(const struct options *o)
     struct findings f = { 0 };
 
     for (size_t i = 0; i < servers.count; i++) {
-        if (probes[i].rejection != 0)
-            return probe_report_failure(o->command, probes, &servers);
+        if (probes[i].rejection == 0) continue;
+        const int status = probe_report_failure(o->command, probes, &servers);
+
+        if (probes[i].rejection == ERR_BAD_KEY) {
+            report_note(
+                o->command,
+                "if this cluster is new, install the remaining bundles: admin.access "
+                "works only once all hosts run");
+        }
+        return status;
     }
     findings_add(
         &f, FINDING_BAD, "quorum",
