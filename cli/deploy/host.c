@@ -69,6 +69,7 @@ int host_run_server(const struct host *h, const char **words)
 
     find_server(server);
     words[0] = server;
+    setenv(HOST_INSTALLING, "1", 1);
     const int result = program_run(words);
 
     if (result != PROGRAM_MISSING) return result;

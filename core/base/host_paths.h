@@ -11,6 +11,9 @@
 /* Exists from an installation's first change until the server runs with all changes. */
 #define HOST_UNFINISHED HOST_ETC "/unfinished"
 
+/* This variable tells `tidelockd restore` and `recover` that the installer starts the server next. */
+#define HOST_INSTALLING "TIDELOCK_INSTALLING"
+
 #define HOST_SYSTEMD       "/run/systemd/system" /* exists if systemd runs */
 #define HOST_UNITS         "/etc/systemd/system"
 #define HOST_SERVER_DROPIN HOST_UNITS "/tidelockd.service.d/deploy.conf"

@@ -9,6 +9,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/host_paths.h"
 #include "core/base/os_file.h"
 #include "core/log/log.h"
 #include "core/machine/machine.h"
@@ -388,6 +389,24 @@ static int load(struct recovery *r)
     return code == 0 ? make_roster(r) : code;
 }
 
+bool recover_is_unattended(void)
+{
+    return getenv(HOST_INSTALLING) != NULL;
+}
+
+/* A warning would come too late for a server that starts at once. */
+static int expect_unique_ids(struct recovery *r)
+{
+    if (!recover_is_unattended() || r->ask->skip_ids > 0 ||
+        !skip_ids_has_sequence(&r->machine, r->state))
+        return 0;
+    return refuse(r, ERR_CONFIG,
+                  "the server must not start, because `id.next` would repeat the numbers that it "
+                  "issued in lost writes. Repeat the `tidelock deploy` command with --skip-ids N, "
+                  "where N is at least 1, and at least the count that any one sequence has issued "
+                  "in lost writes");
+}
+
 static void tell(const struct recovery *r, struct buf *say)
 {
     const time_t newest = (time_t) (r->machine.time_ms / 1000);
@@ -403,17 +422,19 @@ static void tell(const struct recovery *r, struct buf *say)
              "warning: writes that this server had not received are lost, even if they "
              "were acknowledged. Recently deleted users and access keys may be valid "
              "again: check `tidelock user list`\n"
-             "%s"
-             "start this server. Then, on each other server, remove the settings `id`, "
-             "`members` and `bootstrap`, set `join` to this server's "
-             "client address, run `tidelockd set-aside`, and start that "
-             "server\n" RECOVER_ONE_MACHINE,
+             "%s",
              (unsigned) r->config.id, stamp,
              r->adopted > 0 ? "writes that were still in progress on this server were "
                               "applied, although their clients may never have received a "
                               "response\n"
                             : "");
     buf_put_bytes_raw(say, bytes_str(text));
+    if (recover_is_unattended()) return;
+    buf_put_text(say,
+                 "start this server. Then, on each other server, remove the settings `id`, "
+                 "`members` and `bootstrap`, set `join` to this server's "
+                 "client address, run `tidelockd set-aside`, and start that "
+                 "server\n" RECOVER_ONE_MACHINE);
     if (r->ask->skip_ids == 0) buf_printf(say, SKIP_IDS_WARNING, stamp, "");
 }
 
@@ -439,10 +460,12 @@ int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_
     if (code == 0) {
         code = load(r);
         if (code == 0) code = begin_anew(r);
+        const int ids_code = code == 0 ? expect_unique_ids(r) : 0;
         if (code == 0) tell(r, say);
         machine_fini(&r->machine);
         if (r->state != NULL) state_close(r->state);
         if (code == 0) code = datadir_copy_owner(ask->data, why);
+        if (code == 0) code = ids_code;
         datadir_close(&r->dir);
     }
     buf_fini(&r->former);

@@ -47,6 +47,10 @@ struct recover_ask {
     bool restores; /* from a backup, so all sessions end */
 };
 
+/* True if `tidelock deploy install` runs this process, so that nobody can follow advice about the
+ * start. */
+bool recover_is_unattended(void);
+
 /* `say` gets what was found and done, lines of text. 0, or a code and one line in `why`. */
 int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_t why_size);
 

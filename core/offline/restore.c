@@ -305,16 +305,19 @@ static void tell(const struct restoring *r, struct buf *say)
     char stamp[REPLAY_TIME_MAX];
 
     replay_format_time(r->at.time_ms, stamp);
-    buf_printf(say,
-               "restored the cluster %s as of %s (nodes: %llu, zxid: %llu)\n"
-               "server %u is now the cluster's only member. Start it with `--id %u` and "
-               "the settings that "
-               "you used for this restore, then let other servers join it\n",
+    buf_printf(say, "restored the cluster %s as of %s (nodes: %llu, zxid: %llu)\n",
                h->cluster, stamp, (unsigned long long) r->at.nodes,
-               (unsigned long long) r->at.zxid, (unsigned) c->id, (unsigned) c->id);
-    put_join_advice(c, say);
+               (unsigned long long) r->at.zxid);
+    if (!recover_is_unattended()) {
+        buf_printf(
+            say,
+            "server %u is now the cluster's only member. Start it with `--id %u` and the "
+            "settings that you used for this restore, then let other servers join it\n",
+            (unsigned) c->id, (unsigned) c->id);
+        put_join_advice(c, say);
+    }
     put_archive_report(r, say);
-    if (r->ask->skip_ids == 0)
+    if (r->ask->skip_ids == 0 && !recover_is_unattended())
         buf_printf(say, SKIP_IDS_WARNING, stamp, "run `tidelockd set-aside`, and ");
     put_warnings(r, stamp, say);
 }

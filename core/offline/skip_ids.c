@@ -5,6 +5,30 @@
 #include "core/tree/id_sequence.h"
 #include "core/tree/path.h"
 
+static bool read_sequence(struct machine *m, struct bytes path, uint64_t *last)
+{
+    struct node n;
+
+    return !path_is_reserved(path) && node_find(&m->applied->view, path, &n) &&
+           id_sequence_last(n.data, last);
+}
+
+bool skip_ids_has_sequence(struct machine *m, struct state *state)
+{
+    struct buf key = { 0 }, path = { 0 };
+    bool found = false;
+    uint64_t last;
+
+    while (!found && kv_next(&m->applied->view, BYTES_LIT("n"), &key)) {
+        node_key_path(&path, buf_bytes(&key));
+        found = read_sequence(m, buf_bytes(&path), &last);
+        state_trim(state);
+    }
+    buf_fini(&key);
+    buf_fini(&path);
+    return found;
+}
+
 /* Returns false if the node is not a sequence. */
 static bool skip_at(struct machine *m, struct bytes path, uint64_t count)
 {
@@ -14,12 +38,9 @@ static bool skip_at(struct machine *m, struct bytes path, uint64_t count)
                                           .tally = &m->tally,
                                           .level = m->level.number };
     struct buf data = { 0 };
-    struct node n;
     uint64_t last;
 
-    if (path_is_reserved(path) || !node_find(&m->applied->view, path, &n) ||
-        !id_sequence_last(n.data, &last))
-        return false;
+    if (!read_sequence(m, path, &last)) return false;
     buf_printf(&data, ID_SEQUENCE_PREFIX "%" PRIu64,
                last + count < INT64_MAX ? last + count : INT64_MAX);
     m->applied->digesting = true;

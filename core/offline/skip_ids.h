@@ -27,6 +27,8 @@ static inline bool skip_ids_parse(const char *text, uint64_t *count)
     return *text >= '0' && *text <= '9' && *end == '\0' && *count <= SKIP_IDS_MAX;
 }
 
+bool skip_ids_has_sequence(struct machine *m, struct state *state);
+
 /* Raises each sequence by `count`, and reports that in `say`. The state is changed outside of any
  * transaction, so machine_refound() must follow. */
 void skip_ids(struct machine *m, struct state *state, uint64_t count, struct buf *say);

@@ -117,6 +117,7 @@ def the_first_host_is_closed_while_it_waits_for_the_others():
                 "mkdir -m 700 /var/lib/tidelock/lost+found")
     printed = type_line(INSTALL[0])
     assert "10.0.0.2" in printed and "10.0.0.3" in printed, printed
+    fails(own, DOCTOR, 1, "install the remaining bundles")
     fails(own, TIDELOCK + " get / --any --servers 10.0.0.1 --timeout 2000", 1, "tls_required")
     same(hosts[1].do("stat -c '%U %a' /etc/tidelock/server.pem /var/lib/tidelock"),
          "tidelock 600\ntidelock 700\n", "owners and modes")
@@ -375,11 +376,17 @@ def a_running_cluster_is_not_restored():
 
 @rule
 def a_lost_quorum_is_recovered_from_the_survivor():
+    hosts[1].do("""tidelock call id.next '{"path": "/ids"}'""")
     lose_hosts(2)
     hosts[3].do("systemctl stop tidelockd")  # it returns with its old data
     wait_for(lambda: hosts[1].run("tidelock get / --timeout 500")[0] == 7, "no quorum", 60)
-    operator.type(blocks("disaster-recovery.md", "Lost quorum")[0])
-    operator.type([UPDATE[1], COPY[1], INSTALL[1], UPDATE[3], DOCTOR])
+    recover = blocks("disaster-recovery.md", "Lost quorum")[0]
+    type_line(recover)
+    fails(*operator.remote(UPDATE[1]), 1, "with --skip-ids N")
+    hosts[1].do("! systemctl is-active tidelockd")
+    assert "start this server" not in operator.type([recover + " --skip-ids 9", UPDATE[1]])
+    doctor_reports("install its bundle")
+    operator.type([COPY[1], INSTALL[1], UPDATE[3], DOCTOR])
     same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "the data")
 
 
@@ -429,6 +436,20 @@ def a_single_host_restarts_while_its_replacement_is_missing_and_is_then_replaced
     operator.type([COPY[2].replace("prod/", "one/"), INSTALL[2] + " --force", install])
     same(re.findall(r"10\.0\.0\.\d(?=:7401)", hosts[3].do("tidelock member list")), ["10.0.0.3"],
          "the members")
+
+
+@rule
+def an_uploaded_archive_that_ends_before_the_backup_needs_no_flag():
+    own.do("cat >>one/cluster.conf <<'END'\nupload = cat >{0}/$TIDELOCK_BACKUP_NAME\n"
+           "download = cat {0}/$TIDELOCK_BACKUP_NAME\nlist = ls {0}\nEND".format(DIRECTORY + "/o"))
+    own.do("tidelock deploy update one")
+    hosts[3].do("mkdir -m 777 %s/o" % DIRECTORY)
+    install = UPDATE[3].replace("prod/", "one/")
+    hosts[3].do("systemctl stop tidelockd")  # writes the archive
+    operator.type([install, "tidelock deploy restore one --force"])
+    hosts[3].do("systemctl stop tidelockd; rm /var/lib/tidelock-*/*.archive")
+    output = type_line(install)
+    assert "restored the cluster" in output and "--id" not in output, output
 
 
 def show_logs():
