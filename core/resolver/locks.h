@@ -14,7 +14,8 @@ struct resolver;
 
 struct lock_stats {
     uint64_t acquisitions;
-    uint64_t waits, wait_ms, wait_ms_max; /* of waits that have ended, also without a grant */
+    uint64_t waits, wait_ms,
+        wait_ms_max; /* of waits that have ended, also without a grant */
     uint64_t holds, hold_ms, hold_ms_max; /* of grants that have ended */
 };
 
@@ -27,7 +28,8 @@ struct lock_holder {
 struct lock_waiter {
     uint64_t session, seq;
     int64_t since_ms;
-    bool is_older; /* it began under an earlier leader, at an unknown time before `since_ms` */
+    bool
+        is_older; /* it began under an earlier leader, at an unknown time before `since_ms` */
     struct bytes recipe, function;
 };
 
@@ -47,7 +49,8 @@ struct lock_row {
 
 enum { DEADLOCK_STEPS_MAX = 16 };
 struct deadlock_row {
-    bool is_certain; /* the call of the first step was failed. Otherwise the cycle still exists */
+    bool
+        is_certain; /* the call of the first step was failed. Otherwise the cycle still exists */
     int64_t since_ms;
     uint32_t length; /* of the whole cycle; `steps` has the first DEADLOCK_STEPS_MAX */
     struct deadlock_step {
@@ -69,11 +72,12 @@ struct lock_query {
 };
 
 struct lock_summary {
-    bool is_leader;   /* if not, only the holders of `path` itself are known */
-    bool is_complete; /* false: holders are still being loaded, or exceed the table's limit */
-    bool may_see;     /* the viewer monitors, or may read or lock `path` */
+    bool is_leader; /* if not, only the holders of `path` itself are known */
+    bool
+        is_complete; /* false: holders are still being loaded, or exceed the table's limit */
+    bool may_see;    /* the viewer monitors, or may read or lock `path` */
     int64_t now_ms, since_ms; /* UTC; the statistics cover this period */
-    uint64_t count;           /* of matching locks, including those beyond `limit` */
+    uint64_t count;           /* of matching locks, also beyond `limit`; 0 without `lock` */
     uint64_t work;            /* the number of locks and calls that were visited */
 };
 

@@ -329,8 +329,8 @@ enum method_needs {
       "| `kind` | Meaning | Further fields |\n" \
       "|---|---|---|\n" \
       "| `create`, `set`, `delete` | A change. | `user`, `client` and `recipe` (empty if " \
-      "unknown), `session`, `old`, `new`, `version`, `ttl`, `container`, and `private` if a " \
-      "ZooKeeper ACL protects it. |\n" \
+      "unknown), `session`, `old`, `new`, `version`, `ttl`, `container`, `sequence` (the counter of a " \
+      "deleted node), and `private` if a ZooKeeper ACL protects it. |\n" \
       "| `forgotten` | This change and the node's earlier ones were discarded. | |\n" \
       "| `erased` | A user erased the earlier changes. | `user`, `client`, `recipe`, `session` |\n" \
       "| `gap` | This server knows nothing about a range of transactions that ends here. | " \
@@ -342,7 +342,8 @@ enum method_needs {
       "moment, and with `lagged` if the value is no longer known.") \
     M(HISTORY_ERASE, "history.erase", ADMIN, V(path, p), V(recursive, b) WRITES, \
       "{zxid}", \
-      "Erases the recorded changes of a node, or with `recursive` of its subtree, on every server.") \
+      "Erases the recorded changes of a node, or with `recursive` of its subtree, on every " \
+      "server. It includes children whose names begin with a dot.") \
     M(MIRROR_ENABLE, "mirror.enable", ADMIN, V(path, p), WRITES V(lease_ms, u), \
       "{zxid}", \
       "Enables linearizable mirrors for a subtree. Such a mirror is an in-memory copy from " \

@@ -79,6 +79,8 @@ class ScriptedServer:
         if method == "hello":
             return {"proto": params[0], "node": self.node, "leader": self.status["leader"],
                     "cluster": "tidelock", "features": [], "members": []}
+        if method == "client.name":  # part of connecting
+            return {}
         if method == "status":
             self.cluster.on_status(self)
             members = [dict(s.member, id=s.node, client=s.address) for s in servers]

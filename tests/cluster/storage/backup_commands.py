@@ -281,7 +281,7 @@ def sources(cluster):
 @rule
 def save_prefers_the_most_current_follower_and_confirms_its_state():
     cluster = replaying_cluster()
-    methods = [method for _, method, _ in cluster.requests if method != "client.name"]
+    methods = [method for _, method, _ in cluster.requests]
     same(methods[:2], ["member.list", "backup.read"])
     same(sources(cluster), [2])
     cluster[1].status["applied"], cluster[3].status["applied"] = 60, 51

@@ -61,10 +61,10 @@ def a_zookeeper_count_has_each_node_once():
 
 @rule
 def a_partial_delete_removes_the_chain():
-    same(refusal(c, "delete_tree", "/c"), "too_large")
     steps = [c.call("delete_tree", "/c", partly=True)]
     while steps[-1]["more"]:
         steps.append(c.call("delete_tree", "/c", partly=True))
+    assert len(steps) > 1, "one step has deleted 200 MB"
     same(sum(step["deleted"] for step in steps), LEVELS + len(SIBLINGS))
     same(refusal(c, "stat", "/c"), "no_node")
 

@@ -17,17 +17,20 @@ from tidelock import Skip, begin, make_folder, rule, run, same  # noqa: E402
 begin(1200)
 NEW_BUILD, OLD_SOURCE = Path(NEW).resolve().parent, Path(released("0.4.0")).parents[1] / "source"
 top = Path(make_folder())
-for name in ("docs", "examples", "tests"):
+for name in ("docs", "examples", "tests", "recipes"):
     shutil.copytree(OLD_SOURCE / name, top / name, symlinks=True)
 shutil.copy(OLD_SOURCE / "README.md", top)
 shutil.copytree(NEW_SOURCE / "clients", top / "clients", symlinks=True)
-for name in ("core", "lua", "recipes", "package.json"):
+for name in ("core", "lua", "package.json"):
     (top / name).symlink_to(NEW_SOURCE / name)
 (top / "build").mkdir()
 for built in NEW_BUILD.iterdir():
     if built.name != "clients":
         (top / "build" / built.name).symlink_to(built)
 share_caches(top / "build")
+# The upgrade step for the example whose name is now built in.
+page = top / "examples/recipes/README.md"
+page.write_text(page.read_text().replace("put partitions.lua", "put --shipped partitions.lua"))
 # That test, unlike the manual, expects `dev start` to print nothing on standard error.
 readme = top / "tests/cluster/docs/readme.py"
 readme.write_text(readme.read_text().replace(
