@@ -4,16 +4,21 @@
 
 #include "core/base/check.h"
 
-struct blob *blob_new(struct bytes content)
+struct blob *blob_join(struct bytes head, struct bytes tail)
 {
-    CHECK(content.len <= UINT32_MAX);
-
-    struct blob *b = mem_alloc(sizeof *b + content.len);
+    CHECK(head.len + tail.len <= UINT32_MAX);
+    struct blob *b = mem_alloc(sizeof *b + head.len + tail.len);
 
     atomic_init(&b->refs, 1);
-    b->len = (uint32_t) content.len;
-    if (content.len > 0) memcpy(b->data, content.ptr, content.len);
+    b->len = (uint32_t) (head.len + tail.len);
+    if (head.len > 0) memcpy(b->data, head.ptr, head.len);
+    if (tail.len > 0) memcpy(b->data + head.len, tail.ptr, tail.len);
     return b;
+}
+
+struct blob *blob_new(struct bytes content)
+{
+    return blob_join(content, (struct bytes){ 0 });
 }
 
 struct blob *blob_ref(struct blob *b)

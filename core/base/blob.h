@@ -18,6 +18,7 @@ struct blob {
 };
 
 struct blob *blob_new(struct bytes content); /* copies; one reference, the caller's */
+struct blob *blob_join(struct bytes head, struct bytes tail); /* the same, of two parts */
 struct blob *blob_ref(struct blob *b);       /* NULL stays NULL */
 void blob_unref(struct blob *b);             /* NULL is fine; frees at the last one */
 

@@ -221,7 +221,7 @@ struct replica {
     uint32_t ticked_cpu_ms; /* the work clock at ticked_ms */
     uint64_t leaderless_ms;  /* since when no leader is known; 0 = one is */
     bool stopped;            /* io.stop was called: nothing happens any more */
-    struct buf frame, batch; /* work space */
+    struct buf frame; /* work space */
     struct writes writes;
     struct reads reads;
     struct mirror_leases mirrors;

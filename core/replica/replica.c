@@ -69,19 +69,21 @@ static void leadership_lost(struct replica *r)
 }
 
 /* The very first reign also says who founded the cluster. One that finds an old level raises it. */
-static void take_opening(struct replica *r)
+static struct blob *take_opening(struct replica *r)
 {
     uint32_t origins;
 
     if (r->membership.stated && r->machine.level.number >= LEVEL_SERVED) {
-        resolver_take_opening(r->resolver, resolver_now(r), &r->batch);
-        return;
+        return resolver_take_opening(r->resolver, resolver_now(r));
     }
     const struct format_version level = levels_initial(r);
 
     resolver_found(r->resolver, r->membership.stated ? NULL : &r->config.founders, &level,
                    resolver_now(r));
-    CHECK(resolver_take(r->resolver, &r->batch, &origins));
+    struct blob *batch = resolver_take(r->resolver, &origins);
+
+    CHECK(batch != NULL);
+    return batch;
 }
 
 /* A reign opens with an empty batch: once that is applied here, all that went before it is
@@ -92,9 +94,8 @@ static void reign_open(struct replica *r)
     membership_reign_begun(r);
     resolver_start(r->resolver, r->time.now_ms);
     recalls_inherit(r->resolver, members_all(paxos_members(r->paxos)), r->time.now_ms);
-    take_opening(r);
 
-    struct blob *batch = blob_new(buf_bytes(&r->batch));
+    struct blob *batch = take_opening(r);
 
     replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_PROPOSE,
                                            .batch = batch,
@@ -414,12 +415,12 @@ bool replica_propose(struct replica *r, const struct members *members)
     uint32_t origins = 0;
 
     if (!paxos_can_propose(r->paxos)) return false;
-    if (!resolver_take(r->resolver, &r->batch, &origins)) return false;
+    struct blob *batch = resolver_take(r->resolver, &origins);
+
+    if (batch == NULL) return false;
     /* All servers apply a slow batch at the same time, or a request would wait for each in turn. */
     if (r->reads.renewal_waits || resolver_apply_is_slow(r->resolver))
         origins = members_all(paxos_members(r->paxos));
-
-    struct blob *batch = blob_new(buf_bytes(&r->batch));
 
     replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_PROPOSE,
                                            .batch = batch,
@@ -668,7 +669,6 @@ void replica_free(struct replica *r)
     if (r->config.scheduler == NULL) scheduler_free(r->scheduler);
     paxos_free(r->paxos);
     buf_fini(&r->frame);
-    buf_fini(&r->batch);
     free(r);
 }
 

@@ -152,6 +152,7 @@ void resolver_free(struct resolver *r)
     kv_overlay_fini(&r->pending);
     subjects_free(r);
     buf_fini(&r->txns);
+    buf_fini(&r->header);
     buf_fini(&r->out.value);
     buf_fini(&r->out.message);
     buf_fini(&r->out.paths);
@@ -444,7 +445,7 @@ void resolver_stalled(struct resolver *r, uint64_t lost_ms)
     r->clock_from_ms += lost_ms;
 }
 
-static void put_header(struct resolver *r, struct buf *out, uint64_t zxid_first)
+static struct blob *batch_new(struct resolver *r, uint64_t zxid_first)
 {
     const struct batch b = { .level = r->level.number,
                              .zxid_first = zxid_first,
@@ -454,31 +455,33 @@ static void put_header(struct resolver *r, struct buf *out, uint64_t zxid_first)
                              .digest = r->machine->applied->digest };
 
     r->clock_told_ms = r->clock_ms;
-    buf_clear(out);
-    batch_begin(out, &b);
-    buf_put_uint(out, r->txns_count);
+    buf_clear(&r->header);
+    batch_begin(&r->header, &b);
+    buf_put_uint(&r->header, r->txns_count);
+    return blob_join(buf_bytes(&r->header), buf_bytes(&r->txns));
 }
 
-bool resolver_take(struct resolver *r, struct buf *out, uint32_t *origins)
+struct blob *resolver_take(struct resolver *r, uint32_t *origins)
 {
-    if (r->txns_count == 0) return false;
-    put_header(r, out, r->zxid_first);
-    buf_put_bytes_raw(out, buf_bytes(&r->txns));
+    if (r->txns_count == 0) return NULL;
+    struct blob *batch = batch_new(r, r->zxid_first);
+
     *origins = r->origins;
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->batch_cost = 0;
-    return true;
+    return batch;
 }
 
-void resolver_take_opening(struct resolver *r, struct resolver_time time, struct buf *out)
+struct blob *resolver_take_opening(struct resolver *r, struct resolver_time time)
 {
     CHECK(r->started);
     CHECK(r->txns_count == 0);
     set_time(r, time);
     batch_times_set(r);
-    put_header(r, out, r->zxid + 1);
+    CHECK(r->txns.len == 0);
+    return batch_new(r, r->zxid + 1);
 }
 
 void resolver_applied(struct resolver *r, uint64_t zxid)

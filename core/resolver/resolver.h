@@ -148,11 +148,11 @@ void resolver_lift_marks(struct resolver *r); /* as far as there is room */
 bool resolver_lifts_marks(const struct resolver *r);
 void resolver_stalled(struct resolver *r, uint64_t lost_ms);
 
-/* Takes the open batch into `out` (cleared first), and the origins it answers into
- * `origins` (bit id - 1). False when there is nothing. */
-bool resolver_take(struct resolver *r, struct buf *out, uint32_t *origins);
+/* Takes the open batch, and the origins it answers into `origins` (bit id - 1). The caller gets
+ * one reference. NULL when there is nothing. */
+struct blob *resolver_take(struct resolver *r, uint32_t *origins);
 /* An empty batch, to open a reign. */
-void resolver_take_opening(struct resolver *r, struct resolver_time time, struct buf *out);
+struct blob *resolver_take_opening(struct resolver *r, struct resolver_time time);
 
 /* The machine has applied everything up to this zxid: forget the pending copies. */
 void resolver_applied(struct resolver *r, uint64_t zxid);

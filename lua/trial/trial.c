@@ -67,11 +67,12 @@ static void keep_answer(void *ctx, const struct txn *txn, uint64_t zxid, struct 
     buf_put_bytes_raw(&c->answer, result);
 }
 
-static void apply(struct trial *t, struct bytes batch)
+/* Takes the reference. */
+static void apply(struct trial *t, struct blob *batch)
 {
     struct proposal p = { .reign = { t->round, 1 },
                           .reign_first = t->reign_first,
-                          .batch = blob_new(batch) };
+                          .batch = batch };
     bool counted;
 
     CHECK(machine_apply(&t->machine, &p, keep_answer, t, &counted) == 0);
@@ -83,13 +84,12 @@ static void apply(struct trial *t, struct bytes batch)
 
 static bool take(struct trial *t)
 {
-    struct buf batch = { 0 };
     uint32_t origins;
-    const bool some = resolver_take(t->resolver, &batch, &origins);
+    struct blob *batch = resolver_take(t->resolver, &origins);
 
-    if (some) apply(t, buf_bytes(&batch));
-    buf_fini(&batch);
-    return some;
+    if (batch == NULL) return false;
+    apply(t, batch);
+    return true;
 }
 
 /* As each server does with each of its ticks. */
@@ -147,14 +147,10 @@ static void start_resolver(struct trial *t)
 
 static void reign_begin(struct trial *t)
 {
-    struct buf batch = { 0 };
-
     t->round++;
     t->reign_first = t->slot + 1;
     start_resolver(t);
-    resolver_take_opening(t->resolver, t->now, &batch);
-    apply(t, buf_bytes(&batch));
-    buf_fini(&batch);
+    apply(t, resolver_take_opening(t->resolver, t->now));
 }
 
 static void open_resolver(struct trial *t, struct scripts *scripts)

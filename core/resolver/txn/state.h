@@ -59,8 +59,10 @@ struct resolver_hooks {
     /* Every want of a call is a guard that passes. Otherwise the call is rejected. */
     bool (*guards_pass)(struct resolver *r, const struct asker *a, const struct request *q);
     /* A function that declares a grant has committed its result, which is in r->out. */
-    void (*granted)(struct resolver *r, const struct parked_call *c, const struct request *q);
-    void (*wait_abandoned)(struct resolver *r, const struct parked_call *c); /* for a grant */
+    void (*granted)(struct resolver *r, const struct parked_call *c,
+                    const struct request *q);
+    void (*wait_abandoned)(struct resolver *r,
+                           const struct parked_call *c); /* for a grant */
     uint32_t (*waiting_calls)(const struct resolver *r, uint64_t session);
 };
 
@@ -109,7 +111,8 @@ struct resolver {
     uint64_t clock_told_ms; /* of the newest batch taken */
     struct background background;
 
-    struct buf txns; /* the open batch */
+    struct buf txns;   /* the open batch */
+    struct buf header; /* work space for its header */
     uint32_t txns_count, answers_count;
     uint64_t zxid_first;
     int64_t time_ms; /* of the open batch, or of the newest one taken */

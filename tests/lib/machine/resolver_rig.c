@@ -9,18 +9,15 @@
 static void reign_begin(struct rig *g)
 {
     struct proposal *p;
-    struct buf batch = { 0 };
 
     g->round++;
     g->reign_first = g->taken + 1;
     resolver_start(g->resolver, g->now.now_ms);
-    resolver_take_opening(g->resolver, g->now, &batch);
     g->taken++;
     p = &g->slots[g->taken % RIG_SLOTS_MAX];
     *p = (struct proposal){ .reign = { g->round, 1 },
                              .reign_first = g->reign_first,
-                             .batch = blob_new(buf_bytes(&batch)) };
-    buf_fini(&batch);
+                             .batch = resolver_take_opening(g->resolver, g->now) };
     rig_apply(g);
 }
 
@@ -150,21 +147,20 @@ uint64_t rig_submit(struct rig *g, const struct request *q)
 
 bool rig_take(struct rig *g)
 {
-    struct buf batch = { 0 };
     uint32_t origins;
-    bool some = resolver_take(g->resolver, &batch, &origins);
+    struct blob *batch = resolver_take(g->resolver, &origins);
+    const bool some = batch != NULL;
 
     if (some) {
-        CHECK(batch.len <= BATCH_BYTES_MAX);
+        CHECK(batch->len <= BATCH_BYTES_MAX);
         g->taken++;
         CHECK(g->taken - machine_slot(&g->machine) < RIG_SLOTS_MAX);
         g->slots[g->taken % RIG_SLOTS_MAX] = (struct proposal){
             .reign = { g->round, 1 },
             .reign_first = g->reign_first,
-            .batch = blob_new(buf_bytes(&batch)),
+            .batch = batch,
         };
     }
-    buf_fini(&batch);
     return some;
 }
 
