@@ -281,7 +281,7 @@ static struct kv_entry *put(struct kv_overlay *o, const struct kv_place *at, str
     return e;
 }
 
-static void delete_at(struct kv_overlay *o, const struct kv_place *at, uint64_t stamp)
+void kv_delete_at(struct kv_overlay *o, const struct kv_place *at, uint64_t stamp)
 {
     const struct bytes none = { 0 };
 
@@ -327,7 +327,7 @@ void kv_delete(struct kv_overlay *o, struct bytes key, uint64_t stamp)
 {
     const struct kv_place at = locate(o, key);
 
-    delete_at(o, &at, stamp);
+    kv_delete_at(o, &at, stamp);
 }
 
 bool kv_take(struct kv_overlay *o, struct bytes key, uint64_t stamp)
@@ -344,7 +344,7 @@ bool kv_take_sized(struct kv_overlay *o, struct bytes key, uint64_t stamp, size_
 
     if (!kv_get_place(o, key, &at, &value)) return false;
     *len = value.len;
-    delete_at(o, &at, stamp);
+    kv_delete_at(o, &at, stamp);
     return true;
 }
 
@@ -371,7 +371,7 @@ static void overlay_remove_all(struct kv_overlay *o)
 
 void kv_overlay_clear(struct kv_overlay *o)
 {
-    overlay_remove_all(o);
+    if (o->count > 0 || o->pool.has_idle) overlay_remove_all(o); /* a move has emptied it */
     seek_forget(o);
 }
 

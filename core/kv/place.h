@@ -24,6 +24,8 @@ bool kv_get_place(const struct kv_overlay *o, struct bytes key, struct kv_place 
  * already lies where it belongs, it is not copied. */
 void kv_put_at(struct kv_overlay *o, const struct kv_place *at, struct bytes head,
                struct bytes tail, uint64_t stamp);
+/* The same as kv_delete(). */
+void kv_delete_at(struct kv_overlay *o, const struct kv_place *at, uint64_t stamp);
 /* The same as kv_put_new(). */
 void kv_put_new_at(struct kv_overlay *o, const struct kv_place *at, struct bytes head,
                    struct bytes tail, uint64_t stamp);

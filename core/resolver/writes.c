@@ -22,6 +22,7 @@ enum { WRITE_OPS_MAX = MULTI_OPS_MAX + CALL_OPS_MAX };
 /* What a want did, beside its change. */
 struct done {
     struct bytes stat_of; /* the node whose stat is part of the answer; null: none */
+    bool has_written;     /* by a create or a set of that node */
     uint64_t nodes;
     bool more;
 };
@@ -57,7 +58,8 @@ static void put_part(struct resolver *r, const struct want *w, const struct done
     if (part.kind == WANT_CREATE) part.path = stat_of;
     if (stat_of.ptr != NULL) {
         /* It was just written or checked, by a right of its own. */
-        part.has_stat = node_find(&r->tx.over.view, stat_of, &n);
+        part.has_stat = done->has_written ? tx_find_written(&r->tx, stat_of, &n)
+                                          : node_find(&r->tx.over.view, stat_of, &n);
         CHECK(part.has_stat || reads);
         if (part.has_stat) part.stat = node_stat(&n);
         if (part.has_stat && w->kind == WANT_GET) part.data = n.data;
@@ -175,6 +177,7 @@ static int create_resolve(struct resolver *r, const struct want *w, struct done 
     int code = tx_create_as(&r->tx, w->path, w->data, &how, &r->created);
 
     done->stat_of = buf_bytes(&r->created);
+    done->has_written = true;
     return code != 0 ? code : tx_init_acl(&r->tx, done->stat_of, w->acl);
 }
 
@@ -258,6 +261,7 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
         return create_resolve(r, w, done);
     case WANT_SET:
         done->stat_of = w->path;
+        done->has_written = true;
         return tx_set(&r->tx, w->path, w->data, w->version);
     case WANT_TOUCH:
         done->stat_of = w->path;

@@ -220,6 +220,7 @@ static void apply_create(struct change *c, const struct op *op)
     if (n.life == NODE_TRANSIENT) n.used_ms = c->context->clock_ms;
     expiry_begin(c, op->path, &n);
     put_new_node(c, op->path, &n);
+    if (c->context->written != NULL) *c->context->written = n;
     account(c, op->path, 1, (int64_t) op->data.len);
     if (op->owner == 0) return;
     node_owner_key(&c->key, op->owner, op->path);
@@ -242,6 +243,7 @@ static void apply_set(struct change *c, const struct op *op)
     n.data = op->data;
     expiry_begin(c, op->path, &n);
     put_node(c, &n);
+    if (c->context->written != NULL) *c->context->written = n;
     account(c, op->path, 0, grown);
 }
 
@@ -299,6 +301,7 @@ static void apply_touch(struct change *c, const struct op *op)
 
 static void apply_delete(struct change *c, const struct op *op)
 {
+    struct change of_parent; /* so that `c` keeps the node's place */
     struct node n;
 
     need_node(c, op->path, &n);
@@ -309,9 +312,10 @@ static void apply_delete(struct change *c, const struct op *op)
     if (c->context->deletions != NULL) deletions_add(c->context->deletions, op->path, &n);
     account(c, op->path, -1, -(int64_t) n.data.len);
     expiry_forget(c, op->path, &n);
-    parent_loses(c, path_parent(op->path), &n);
-    node_key(&c->key, op->path);
-    kv_delete(c->o, buf_bytes(&c->key), c->context->zxid);
+    change_begin(&of_parent, c->o, c->context);
+    parent_loses(&of_parent, path_parent(op->path), &n);
+    change_end(&of_parent);
+    kv_delete_at(c->o, &c->place, c->context->zxid);
     if (n.owner == 0) return;
     if (c->context->deleted != NULL) {
         const struct deleted_ephemeral node = { n.owner, n.czxid, op->path };

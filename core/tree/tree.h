@@ -59,6 +59,7 @@ struct tree_context {
     struct priors *priors;       /* receives what the ops replace; may be NULL */
     struct buf *emptied; /* receives the path of a container that loses its last child; may be NULL */
     uint64_t *cost; /* receives the cost of the op's existing nodes (tx_meter.h); may be NULL */
+    struct node *written; /* receives the node that a create or a set stores; may be NULL */
     /* The hash of the last large cell that was rewritten. NULL while few cells are changed. */
     uint64_t *last_large;
 };

@@ -219,6 +219,7 @@ static void append(struct tx *t, const struct op *op, struct buf *emptied)
                                     .tally = &t->tally,
                                     .emptied = emptied,
                                     .cost = &cost,
+                                    .written = &t->written,
                                     .last_large =
                                         held > TX_CACHED_BYTES_MAX ? &t->last_large : NULL };
 
@@ -231,6 +232,20 @@ static void append(struct tx *t, const struct op *op, struct buf *emptied)
 void tx_append(struct tx *t, const struct op *op)
 {
     append(t, op, NULL);
+}
+
+/* Appends the create or set that the caller has asked for. */
+static void append_write(struct tx *t, const struct op *op)
+{
+    tx_append(t, op);
+    t->written_ops_len = t->ops.len;
+}
+
+bool tx_find_written(struct tx *t, struct bytes path, struct node *n)
+{
+    if (t->written_ops_len != t->ops.len) return node_find(&t->over.view, path, n);
+    *n = t->written;
+    return true;
 }
 
 void tx_append_uncounted(struct tx *t, const struct op *op)
@@ -485,7 +500,7 @@ int tx_create_as(struct tx *t, struct bytes path, struct bytes data,
 
     if (life == NODE_STAYS) tx_keep(t, missing.above, &missing.ancestor);
     if (missing.count > 0) create_parents(t, op.path, missing.above, life);
-    tx_append(t, &op);
+    append_write(t, &op);
     if (op.owner != 0) creators_record(t, op.path);
     return 0;
 }
@@ -537,7 +552,7 @@ int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t versio
     }
     if (err != 0) return err;
     if ((flags & TX_TRANSIENT) == 0) tx_keep(t, path, &n); /* first, so that the set has a history */
-    tx_append(t, &(struct op){ .kind = OP_SET, .path = path, .data = data });
+    append_write(t, &(struct op){ .kind = OP_SET, .path = path, .data = data });
     return 0;
 }
 

@@ -95,6 +95,8 @@ struct tx {
     uint64_t cost_remainder; /* not added to *work yet; kept by tx_reset() */
     struct buf emptied; /* containers that may have lost their last child, buf_put_bytes() */
     bool resumes_cleanup; /* `emptied` comes from a record: see containers.h */
+    struct node written; /* for tx_find_written() */
+    size_t written_ops_len; /* the length of `ops` right after that node was stored */
     struct buf why;     /* of a refusal: what its code does not tell; else empty */
     struct subtree_prefetches *prefetches; /* of what it stands on; NULL: it reads what it needs at once */
     struct io_budget *io_budget; /* NULL: it waits for the disk however long that takes */
@@ -211,6 +213,9 @@ int tx_set(struct tx *t, struct bytes path, struct bytes data, int64_t version);
 /* The same with TX_SHARED, or with TX_TRANSIENT, which leaves a transient node transient. */
 int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t version,
               unsigned flags);
+/* As node_find() of the `path` that the latest create or set has stored, which has succeeded. It
+ * mostly needs no lookup. Only the lengths of the node's data and ACL are valid. */
+bool tx_find_written(struct tx *t, struct bytes path, struct node *n);
 
 /* ... and ERR_NOT_EMPTY. The root cannot be deleted (ERR_BAD_PATH). */
 int tx_delete(struct tx *t, struct bytes path, int64_t version);
