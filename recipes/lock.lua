@@ -115,7 +115,8 @@ lock.about.acquire = {
 }
 function lock.acquire(tx, args)
   local holder <const> = args.path .. "/holder"
-  if tx:check_kind(args.path, "lock") and not tx:delay(holder) then -- no holder and no queue
+  local _ <const>, is_free <const> = tx:check_kind(args.path, "lock") -- no holder and no waiter
+  if is_free and not tx:delay(holder) then
     tx:reserve(args.path)
     return grant(tx, args, holder)
   end

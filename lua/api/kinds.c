@@ -403,11 +403,25 @@ static void check_zookeeper_lock(lua_State *L, const struct subject *s,
 }
 
 /* The results of tx:check_kind() spare the most frequent calls of a recipe their other reads. */
-static int push_unused(lua_State *L, const struct subject *s)
+static int push_free(lua_State *L, const struct subject *s, bool is_childless)
 {
     if (!permission_holds(s->run->tx->who, PERMISSION_READ, s->path)) return 0;
+    if (is_childless) lua_pushboolean(L, true);
+    else lua_pushnil(L);
     lua_pushboolean(L, true);
-    return 1;
+    return 2;
+}
+
+/* The directories of line.c stay for a while after the last call has left them. */
+static bool has_queue_directory(const struct subject *s, const char *name, bool *is_free)
+{
+    struct node n;
+
+    if (!read_child(s, name, &n)) return false;
+    *is_free =
+        *is_free && n.children == 0 &&
+        permission_holds(s->run->tx->who, PERMISSION_READ, buf_bytes(&s->run->other));
+    return true;
 }
 
 /* Call before other reads, which may invalidate the node's data. */
@@ -470,17 +484,20 @@ int tx_object_check_kind(lua_State *L)
 
     tx_charge_read(L, run, TX_READ_FUEL);
     if (path_is_root(path) || !kinds_are_visible(run, path)) return 0;
-    if (!subject_read(&s, run, path)) return has_token ? 0 : push_unused(L, &s);
+    if (!subject_read(&s, run, path)) return has_token ? 0 : push_free(L, &s, true);
     if (check_claim(L, &s) || (own == NO_KIND && has_token && s.node.owner != 0)) return 0;
     const int results = has_token              ? push_grant_data(L, &s)
-                        : s.node.children == 0 ? push_unused(L, &s)
+                        : s.node.children == 0 ? push_free(L, &s, true)
                                                : 0;
 
     if (s.node.children > 0) sandbox_charge(L, 4 * TX_READ_FUEL);
     /* A free lock for which calls have waited looks like this. The names of all other recipes
      * would be looked up in vain, which usually reaches RocksDB. */
-    s.has_only_queue =
-        s.node.children == 2 && has_child(&s, "queue") && has_child(&s, "calls");
+    bool is_free = !has_token && s.node.data.len == 0;
+
+    s.has_only_queue = s.node.children == 2 && has_queue_directory(&s, "queue", &is_free) &&
+                       has_queue_directory(&s, "calls", &is_free);
+    if (s.has_only_queue && is_free) return push_free(L, &s, false);
     const enum recipe_kind found =
         s.node.owner != 0 ? kind_of_ephemeral(L, &s, own) : other_kind(&s, own);
 

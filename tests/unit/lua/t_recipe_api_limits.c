@@ -518,6 +518,27 @@ static void check_kind_returns_only_an_unused_path_or_the_data_of_the_tokens_gra
     end();
 }
 
+static void check_kind_calls_a_path_free_if_it_has_at_most_an_empty_queue(void)
+{
+    static const char *const cases[][2] = {
+        { "", "true" },
+        { "tx:create('/f')", "true" },
+        { "tx:enter('/f') tx:leave('/f')", "true" },
+        { "tx:enter('/f')", "null" },
+        { "tx:delete(tx:enter('/f'))", "null" },
+        { "tx:enter('/f') tx:delete('/f/calls/' .. tx.id)", "null" },
+        { "tx:enter('/f') tx:leave('/f') tx:grant('/f/holder')", "null" },
+    };
+
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        begin();
+        STR(run(formatted("%s local _, free = tx:check_kind('/f', 'lock') return free",
+                          cases[i][0])),
+            cases[i][1]);
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(a_page_ends_at_its_limit_or_its_size_and_names_where_to_continue);
@@ -527,6 +548,7 @@ int main(void)
     TEST(a_path_is_recognized_by_exactly_the_state_of_its_recipe);
     TEST(a_grant_and_a_reserved_name_belong_to_their_recipe);
     TEST(check_kind_returns_only_an_unused_path_or_the_data_of_the_tokens_grant);
+    TEST(check_kind_calls_a_path_free_if_it_has_at_most_an_empty_queue);
     TEST(require_explains_each_misuse);
     TEST(a_source_is_described_by_its_functions_and_libraries);
     TEST(a_note_has_every_field_and_at_most_4096_bytes_of_text);
