@@ -136,7 +136,7 @@ static inline void overlay_loosen(struct kv_overlay *o, struct kv_entry *e)
 
 static inline void overlay_insert(struct kv_overlay *o, struct kv_entry *e, uint64_t stamp)
 {
-    kv_table_add(&o->table, o->count, e);
+    table_insert(&o->table, o->count, e);
     overlay_loosen(o, e);
     overlay_stamp(o, e, stamp);
     o->count++;

@@ -1,6 +1,6 @@
 /* probe.h -- the search in an overlay's hash table (table.h). For core/kv/ only.
  *
- * A read searches up to four tables, so these functions are inline and call nothing. */
+ * A read searches up to four tables, so these functions are inline. */
 #ifndef CORE_KV_PROBE_H
 #define CORE_KV_PROBE_H
 
@@ -53,6 +53,22 @@ table_find(const struct kv_table *t, struct bytes key, uint64_t hash)
         if (t->tags[at] == tag && entry_has_key(t->entries[at], key)) return t->entries[at];
     }
     return NULL;
+}
+
+static inline void table_put(struct kv_table *t, uint32_t tag, struct kv_entry *e)
+{
+    size_t at = home_of(t, tag);
+
+    while (t->tags[at] != 0) at = slot_after(t, at);
+    t->tags[at] = tag;
+    t->entries[at] = e;
+}
+
+/* The table has `count` entries; the key of `e` is not among them. */
+static inline void table_insert(struct kv_table *t, size_t count, struct kv_entry *e)
+{
+    if (4 * (count + 1) > 3 * t->size) kv_table_grow(t);
+    table_put(t, tag_of(e->hash), e);
 }
 
 #endif

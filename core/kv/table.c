@@ -15,16 +15,7 @@ static size_t place_of(const struct kv_table *t, const struct kv_entry *e)
     }
 }
 
-static void put(struct kv_table *t, uint32_t tag, struct kv_entry *e)
-{
-    size_t at = home_of(t, tag);
-
-    while (t->tags[at] != 0) at = slot_after(t, at);
-    t->tags[at] = tag;
-    t->entries[at] = e;
-}
-
-static void grow(struct kv_table *t)
+void kv_table_grow(struct kv_table *t)
 {
     struct kv_table old = *t;
 
@@ -34,15 +25,9 @@ static void grow(struct kv_table *t)
     t->tags = mem_zalloc(t->size * sizeof *t->tags);
     t->entries = mem_alloc(t->size * sizeof *t->entries);
     for (size_t i = 0; i < old.size; i++) {
-        if (old.tags[i] != 0) put(t, old.tags[i], old.entries[i]);
+        if (old.tags[i] != 0) table_put(t, old.tags[i], old.entries[i]);
     }
     kv_table_fini(&old);
-}
-
-void kv_table_add(struct kv_table *t, size_t count, struct kv_entry *e)
-{
-    if (4 * (count + 1) > 3 * t->size) grow(t);
-    put(t, tag_of(e->hash), e);
 }
 
 /* What follows moves up, so that no search ends too early: H1. */

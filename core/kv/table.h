@@ -21,8 +21,7 @@ struct kv_table {
     struct kv_entry **entries;
 };
 
-/* The table has `count` entries; the key of `e` is not among them. */
-void kv_table_add(struct kv_table *t, size_t count, struct kv_entry *e);
+void kv_table_grow(struct kv_table *t); /* for table_insert() of probe.h */
 void kv_table_remove(struct kv_table *t, const struct kv_entry *e);
 /* `e` stands for the same key as `old`, which is in the table. */
 void kv_table_replace(struct kv_table *t, const struct kv_entry *old, struct kv_entry *e);
