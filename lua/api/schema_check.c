@@ -407,10 +407,10 @@ static void check_record(const struct schema_checker *c, const struct schema_typ
     size_t present = 0;
 
     push_entries(c->L, &e);
+    sandbox_charge(c->L, t->parts.count);
     for (uint32_t i = 0; i < t->parts.count; i++) {
         const struct schema_type *field = schema_type_at(c->schema, t->parts.first + i);
 
-        sandbox_charge(c->L, 1);
         present += check_member(
             c, t, field, &e,
             &(struct value_place){ at, schema_name(c->schema, field->name), 0 });

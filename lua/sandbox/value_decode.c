@@ -140,8 +140,10 @@ static void decode_map(lua_State *L, struct value_decoder *d, uint64_t count)
     for (uint64_t i = 0; i < count; i++) {
         decode_key(L, d);
         decode_value(L, d);
-        if (nulls_add_member(L, map)) continue;
-        fault_raise(L, ERR_BAD_PARAMS, "a map has the key %s twice", lua_tostring(L, -1));
+        if (i == 0 && !lua_isnil(L, -1)) lua_rawset(L, map); /* it cannot be a repeat */
+        else if (!nulls_add_member(L, map))
+            fault_raise(L, ERR_BAD_PARAMS, "a map has the key %s twice",
+                        lua_tostring(L, -1));
     }
     /* Mark a map that has integer keys, so that it is not mistaken for an array. */
     if (d->integer_keys != integer_keys && !nulls_are_kept(L, map))
