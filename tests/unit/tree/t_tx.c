@@ -6,6 +6,7 @@
 #include "core/base/limits.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
+#include "core/tree/sequence.h"
 #include "tests/lib/machine/tx_rig.h"
 
 /* What was built becomes the state that the next transaction stands on. */
@@ -61,6 +62,18 @@ static void a_new_node_bears_its_transaction_and_time(void)
     IS(n.owner, 0);
     IS(n.children, 0);
     OK(bytes_equal(n.data, BYTES_LIT("data")));
+}
+
+static void the_written_node_is_found_as_later_ops_have_left_it(void)
+{
+    struct node n;
+
+    fresh();
+    IS(create("/a", 0), 0);
+    IS(set("/a", -1), 0);
+    OK(tx_find_written(&t, BYTES_LIT("/a"), &n) && n.version == 1 && n.data.len == 3);
+    IS(tx_raise_sequence(&t, BYTES_LIT("/a"), 7), 0);
+    OK(tx_find_written(&t, BYTES_LIT("/a"), &n) && n.version == 1 && n.created == 7);
 }
 
 static void null_data_stays_null_and_empty_data_empty(void)
@@ -515,6 +528,7 @@ static void a_reset_drops_every_change_and_every_right(void)
 static void test_creates(void)
 {
     TEST(a_new_node_bears_its_transaction_and_time);
+    TEST(the_written_node_is_found_as_later_ops_have_left_it);
     TEST(null_data_stays_null_and_empty_data_empty);
     TEST(a_create_counts_at_its_parent_and_moves_its_pzxid);
     TEST(a_create_needs_its_parent);
