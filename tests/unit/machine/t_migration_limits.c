@@ -71,8 +71,8 @@ static void begin_emptying(int count, int tops)
 
 static void a_step_pays_once_for_each_large_parent_of_a_container(void)
 {
-    create_containers(150, 150, 1000);
-    begin_emptying(150, 150);
+    create_containers(320, 320, 1000);
+    begin_emptying(320, 320);
     await_migration("r");
     HAS(data(FAILED), "version 2: one migration step reads too much stored data");
     STR(data("/top0/box0/x"), "x");
@@ -339,13 +339,13 @@ static void an_undo_that_only_reads_large_nodes_takes_several_transactions(void)
     IS(put_source("r", OLD), 0);
     t.rounds_max = 1;
     IS(put_source("r",
-                  STAGED("tx:set('/a', 'new') for i = 1, 20 do tx:create('/d' .. i) end "
+                  STAGED("tx:set('/a', 'new') for i = 1, 40 do tx:create('/d' .. i) end "
                          "tx:set('/z', 'new')",
                          "") "return m"),
        0);
     trial_advance(&t, 10);
     STR(data("/z"), "new");
-    for (int i = 1; i <= 20; i++) run(formatted("tx:set('/d%d', ('x'):rep(900000))", i));
+    for (int i = 1; i <= 40; i++) run(formatted("tx:set('/d%d', ('x'):rep(900000))", i));
     finish_migration("r", "/fail");
     STR(data("/a"), "old");
     STR(data("/z"), "old");

@@ -20,6 +20,15 @@ static struct buf message;
 static msgpack_zone zone;
 static struct request request;
 
+struct queries *__wrap_driver_queries(struct driver *d)
+{
+    static struct machine machine;
+    static struct queries queries = { .machine = &machine };
+
+    (void) d;
+    return &queries;
+}
+
 static void begin(enum method method, uint32_t params)
 {
     buf_clear(&message);

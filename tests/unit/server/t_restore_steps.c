@@ -116,6 +116,10 @@ int identity_recovering(struct identity *i, char *why)
 {
     return step("recovering", why);
 }
+bool recover_is_unattended(void)
+{
+    return false;
+}
 int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_t size)
 {
     fake.recovery = *ask;
