@@ -67,7 +67,7 @@ static inline void table_put(struct kv_table *t, uint32_t tag, struct kv_entry *
 /* The table has `count` entries; the key of `e` is not among them. */
 static inline void table_insert(struct kv_table *t, size_t count, struct kv_entry *e)
 {
-    if (4 * (count + 1) > 3 * t->size) kv_table_grow(t);
+    if (2 * (count + 1) > t->size) kv_table_grow(t);
     table_put(t, tag_of(e->hash), e);
 }
 

@@ -5,7 +5,7 @@
 #include "core/base/check.h"
 #include "core/kv/probe.h"
 
-enum { SIZE_MIN = 16, SIZE_MIN_SHIFT = 28 }; /* 2^(32 - shift) is the size */
+enum { SIZE_MIN = 32, SIZE_MIN_SHIFT = 27 }; /* 2^(32 - shift) is the size */
 
 static size_t place_of(const struct kv_table *t, const struct kv_entry *e)
 {
