@@ -98,7 +98,8 @@ static const struct owner *owner_of(const struct session_owners *w, uint64_t ses
         if (owner_at(w, middle)->session < session) low = middle + 1;
         else high = middle;
     }
-    return low < count_of(w) && owner_at(w, low)->session == session ? owner_at(w, low) : NULL;
+    return low < count_of(w) && owner_at(w, low)->session == session ? owner_at(w, low)
+                                                                     : NULL;
 }
 
 void session_owners_put(const struct session_owners *w, uint64_t session, struct buf *out)
@@ -135,7 +136,8 @@ uint64_t session_owners_find(const struct session_owners *w, const char *name, s
     while (*at < count_of(w)) {
         const struct owner *o = owner_at(w, (*at)++);
 
-        if (o == owner_of(w, o->session) && bytes_begin_with(bytes_str(o->name), bytes_str(name)))
+        if (o == owner_of(w, o->session) &&
+            bytes_begin_with(bytes_str(o->name), bytes_str(name)))
             return o->session;
     }
     return 0;

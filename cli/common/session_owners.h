@@ -22,6 +22,7 @@ void session_owners_put(const struct session_owners *w, uint64_t session, struct
 void session_owners_pack(const struct session_owners *w, uint64_t session, struct buf *out);
 /* Returns the next session whose client's name begins with `name`, or 0. `*at` starts at 0. */
 uint64_t session_owners_find(const struct session_owners *w, const char *name, size_t *at);
-const char *session_owners_user(const struct session_owners *w, uint64_t session); /* or "" */
+const char *session_owners_user(const struct session_owners *w,
+                                uint64_t session); /* or "" */
 
 #endif

@@ -167,7 +167,7 @@ static void take_paths(struct holding *h, const msgpack_object *value)
 
 static void take_declared(struct holding *h, const msgpack_object *value)
 {
-    const struct bytes release = rpc_bytes(rpc_member(value, "release"));
+    const struct bytes release = rpc_bytes(rpc_member(value, "release_with"));
 
     if (value == NULL || value->type == MSGPACK_OBJECT_NIL) return;
     h->is_no_grant = release.len == 0 || h->token == 0 || h->path[0] != '/';

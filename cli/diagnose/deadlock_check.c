@@ -9,8 +9,10 @@ static void on_locks(void *ctx, const msgpack_object *result)
     for (struct items each = field_items(result, "deadlocks"); items_next(&each);) {
         if (field_is_true(each.item, "certain")) continue;
         findings_add(ctx, FINDING_WARN, "deadlock",
-                     "see `tidelock locks`; if the clients are stuck, run `tidelock session end` for one",
-                     "possible deadlock: %s", escape_text(field_bytes(each.item, "text")).text);
+                     "see `tidelock locks`; if the clients are stuck, run `tidelock "
+                     "session end` for one",
+                     "possible deadlock: %s",
+                     escape_text(field_bytes(each.item, "text")).text);
     }
 }
 

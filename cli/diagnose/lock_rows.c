@@ -16,7 +16,8 @@ static void keep(void *ctx, const msgpack_object *result)
     msgpack_zone *zone = msgpack_zone_new(MSGPACK_ZONE_CHUNK_SIZE);
 
     pack_object(&packed, result);
-    const char *copy = memcpy(msgpack_zone_malloc(zone, packed.len), packed.ptr, packed.len);
+    const char *copy =
+        memcpy(msgpack_zone_malloc(zone, packed.len), packed.ptr, packed.len);
 
     msgpack_unpacked_destroy(kept);
     kept->zone = zone;
@@ -24,8 +25,9 @@ static void keep(void *ctx, const msgpack_object *result)
     buf_fini(&packed);
 }
 
-static int ask_page(const struct options *o, struct remote *remote, const struct lock_request *request,
-                    uint64_t after, msgpack_unpacked *page)
+static int ask_page(const struct options *o, struct remote *remote,
+                    const struct lock_request *request, uint64_t after,
+                    msgpack_unpacked *page)
 {
     struct ask a;
 
@@ -45,7 +47,8 @@ struct merger {
     struct buf out;
 };
 
-static uint32_t pack_parties(const struct merger *m, struct buf *out, const msgpack_object *lock, const char *name)
+static uint32_t pack_parties(const struct merger *m, struct buf *out,
+                             const msgpack_object *lock, const char *name)
 {
     for (struct items each = field_items(lock, name); items_next(&each);) {
         if (each.item->type != MSGPACK_OBJECT_MAP) {
@@ -65,7 +68,8 @@ static uint32_t pack_parties(const struct merger *m, struct buf *out, const msgp
 }
 
 /* A crowd takes several requests, between which it may move. */
-static void pack_all_parties(struct merger *m, const msgpack_object *lock, const char *name, const char *counter)
+static void pack_all_parties(struct merger *m, const msgpack_object *lock, const char *name,
+                             const char *counter)
 {
     char path[PATH_BYTES_MAX + 1];
     struct buf items = { 0 };
@@ -75,8 +79,10 @@ static void pack_all_parties(struct merger *m, const msgpack_object *lock, const
     field_copy(path, sizeof path, lock, "path");
     msgpack_unpacked_init(&page);
     while (more > 0 && count < field_uint(lock, counter) && path[0] == '/' &&
-           ask_page(m->o, m->remote, &(struct lock_request){ .path = path }, count, &page) == 0) {
-        more = pack_parties(m, &items, array_item(rpc_member(&page.data, "locks"), 0), name);
+           ask_page(m->o, m->remote, &(struct lock_request){ .path = path }, count,
+                    &page) == 0) {
+        more =
+            pack_parties(m, &items, array_item(rpc_member(&page.data, "locks"), 0), name);
         count += more;
     }
     msgpack_unpacked_destroy(&page);
@@ -101,15 +107,17 @@ static void pack_merged(struct merger *m, const msgpack_object *map)
             pack_all_parties(m, map, "waiters", "waiter_count");
         } else if (bytes_equal(name, BYTES_LIT("locks"))) {
             pack_array(&m->out, array_length(&field->val));
-            for (struct items each = field_items(map, "locks"); items_next(&each);) pack_merged(m, each.item);
+            for (struct items each = field_items(map, "locks"); items_next(&each);)
+                pack_merged(m, each.item);
         } else {
             pack_object(&m->out, &field->val);
         }
     }
 }
 
-int lock_rows_fetch(const struct options *o, struct remote *remote, const struct lock_request *request,
-                    const struct session_owners *owners, msgpack_unpacked *result)
+int lock_rows_fetch(const struct options *o, struct remote *remote,
+                    const struct lock_request *request, const struct session_owners *owners,
+                    msgpack_unpacked *result)
 {
     struct merger m = { .o = o, .remote = remote, .owners = owners };
     msgpack_unpacked merged;
@@ -153,17 +161,24 @@ static struct span_text age_of(const msgpack_object *result, const msgpack_objec
 void lock_put_kind(struct buf *out, const msgpack_object *lock)
 {
     static const char *const kinds[][2] = {
-        { "lock", "a lock" },           { "election", "an election" }, { "rwlock", "a read-write lock" },
-        { "semaphore", "a semaphore" }, { "queue", "a queue" },        { "registry", "a group" },
-        { "id", "a pool of IDs" },      { "", "a grant" },
+        { "lock", "a lock" },
+        { "election", "an election" },
+        { "rwlock", "a read-write lock" },
+        { "semaphore", "a semaphore" },
+        { "queue", "a queue" },
+        { "registry", "a group" },
+        { "id", "a pool of IDs" },
+        { "", "a grant" },
     };
-    const struct bytes recipe = field_bytes(lock, "recipe"), function = field_bytes(lock, "function");
+    const struct bytes recipe = field_bytes(lock, "recipe"),
+                       function = field_bytes(lock, "function");
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        if (bytes_equal(recipe, bytes_str(kinds[i][0]))) return buf_put_text(out, kinds[i][1]);
+        if (bytes_equal(recipe, bytes_str(kinds[i][0])))
+            return buf_put_text(out, kinds[i][1]);
     }
-    buf_printf(out, "a grant of %s%s%s", escape_text(recipe).text, function.len > 0 ? "." : "",
-               escape_text(function).text);
+    buf_printf(out, "a grant of %s%s%s", escape_text(recipe).text,
+               function.len > 0 ? "." : "", escape_text(function).text);
 }
 
 static const char *verb_of(struct bytes node)
@@ -175,7 +190,8 @@ static const char *verb_of(struct bytes node)
     return bytes_begin_with(node, BYTES_LIT("members/")) ? "joined" : "held";
 }
 
-static void put_session(struct buf *out, const msgpack_object *party, const struct session_owners *owners)
+static void put_session(struct buf *out, const msgpack_object *party,
+                        const struct session_owners *owners)
 {
     buf_printf(out, "session %" PRIu64, field_uint(party, "session"));
     session_owners_put(owners, field_uint(party, "session"), out);
@@ -188,38 +204,48 @@ static void put_holders(struct buf *out, const char *indent, const msgpack_objec
         buf_printf(out, "%s%s for %s by ", indent, verb_of(field_bytes(each.item, "node")),
                    age_of(result, each.item).text);
         put_session(out, each.item, owners);
-        if (field_uint(each.item, "token") != 0) buf_printf(out, ", token %" PRIu64, field_uint(each.item, "token"));
+        if (field_uint(each.item, "token") != 0)
+            buf_printf(out, ", token %" PRIu64, field_uint(each.item, "token"));
         buf_put_u8(out, '\n');
     }
     if (field_is_true(lock, "in_delay"))
-        buf_printf(out, "%sits holder has lost it; it becomes free when the lock delay ends\n", indent);
+        buf_printf(out,
+                   "%sits holder has lost it; it becomes free when the lock delay ends\n",
+                   indent);
     else if (field_uint(lock, "holder_count") == 0) buf_printf(out, "%snot held\n", indent);
 }
 
-static void put_unlisted(struct buf *out, const char *indent, const msgpack_object *lock, const char *name,
-                         const char *counter)
+static void put_unlisted(struct buf *out, const char *indent, const msgpack_object *lock,
+                         const char *name, const char *counter)
 {
-    const uint64_t listed = array_length(rpc_member(lock, name)), count = field_uint(lock, counter);
+    const uint64_t listed = array_length(rpc_member(lock, name)),
+                   count = field_uint(lock, counter);
 
-    if (count > listed) buf_printf(out, "%s... and %" PRIu64 " more %s\n", indent, count - listed, name);
+    if (count > listed)
+        buf_printf(out, "%s... and %" PRIu64 " more %s\n", indent, count - listed, name);
 }
 
 void lock_put_parties(struct buf *out, const char *indent, const msgpack_object *result,
                       const msgpack_object *lock, const struct session_owners *owners)
 {
-    const uint64_t absent = field_uint(lock, "absent_waiters"), waiting = field_uint(lock, "waiter_count") + absent;
+    const uint64_t absent = field_uint(lock, "absent_waiters"),
+                   waiting = field_uint(lock, "waiter_count") + absent;
 
     put_holders(out, indent, result, lock, owners);
     put_unlisted(out, indent, lock, "holders", "holder_count");
     if (waiting > 0) buf_printf(out, "%s%" PRIu64 " waiting\n", indent, waiting);
     for (struct items each = field_items(lock, "waiters"); items_next(&each);) {
-        buf_printf(out, "%s  for %s%s in %s: ", indent, field_is_true(each.item, "older") ? "over " : "",
-                   age_of(result, each.item).text, escape_text(field_bytes(each.item, "function")).text);
+        buf_printf(out, "%s  for %s%s in %s: ", indent,
+                   field_is_true(each.item, "older") ? "over " : "",
+                   age_of(result, each.item).text,
+                   escape_text(field_bytes(each.item, "function")).text);
         put_session(out, each.item, owners);
         buf_put_u8(out, '\n');
     }
     put_unlisted(out, indent, lock, "waiters", "waiter_count");
-    if (absent > 0) buf_printf(out, "%s  %" PRIu64 " whose calls have not reached this server\n", indent, absent);
+    if (absent > 0)
+        buf_printf(out, "%s  %" PRIu64 " whose calls have not reached this server\n",
+                   indent, absent);
 }
 
 void locks_put_deadlocks(struct buf *out, const msgpack_object *result)
@@ -227,7 +253,9 @@ void locks_put_deadlocks(struct buf *out, const msgpack_object *result)
     for (struct items each = field_items(result, "deadlocks"); items_next(&each);) {
         const bool is_certain = field_is_true(each.item, "certain");
 
-        buf_printf(out, is_certain ? "deadlock %s ago, ended by failing the first call: " : "possible deadlock for %s: ",
+        buf_printf(out,
+                   is_certain ? "deadlock %s ago, ended by failing the first call: "
+                              : "possible deadlock for %s: ",
                    age_of(result, each.item).text);
         escape_put(out, field_bytes(each.item, "text"));
         buf_put_u8(out, '\n');
@@ -237,7 +265,9 @@ void locks_put_deadlocks(struct buf *out, const msgpack_object *result)
 void locks_put_caveats(struct buf *out, const msgpack_object *result)
 {
     if (!field_is_true(result, "leader"))
-        buf_put_text(out, "this server is not the leader, so it knows only the holders of built-in locks\n");
+        buf_put_text(out, "this server is not the leader, so it knows only the holders of "
+                          "built-in locks\n");
     else if (!field_is_true(result, "complete"))
-        buf_put_text(out, "holders may be missing: the leader is still loading them, or has too many to list\n");
+        buf_put_text(out, "holders may be missing: the leader is still loading them, or "
+                          "has too many to list\n");
 }

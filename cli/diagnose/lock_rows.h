@@ -13,8 +13,9 @@ struct lock_request {
 
 /* Stores the result, with all holders and waiters of each listed lock. Returns 0, or a code with
  * remote->message. `result` is initialized with msgpack_unpacked_init(). */
-int lock_rows_fetch(const struct options *o, struct remote *remote, const struct lock_request *request,
-                    const struct session_owners *owners, msgpack_unpacked *result);
+int lock_rows_fetch(const struct options *o, struct remote *remote,
+                    const struct lock_request *request, const struct session_owners *owners,
+                    msgpack_unpacked *result);
 
 /* Such as "a lock", or "a grant of mylock.acquire". */
 void lock_put_kind(struct buf *out, const msgpack_object *lock);

@@ -239,7 +239,8 @@ int command_top(const struct options *o)
     if (strcmp(by, "recipes") == 0) return top_parts(o, screen, true);
     if (strcmp(by, "clients") != 0 && strcmp(by, "watches") != 0)
         return report_usage(
-            o->command, "--by must be clients, watches, paths, locks or recipes, not '%s'", by);
+            o->command, "--by must be clients, watches, paths, locks or recipes, not '%s'",
+            by);
     const row_order order = strcmp(by, "watches") == 0 ? by_watches : by_work;
     int status = look(o, &looks[0]);
 

@@ -38,7 +38,8 @@ static void take_stat(void *ctx, const msgpack_object *result)
     struct node_facts *n = ctx;
 
     *n = (struct node_facts){ .exists = true,
-                              .is_container = field_uint(s, "container") != 0 || field_is_true(s, "container"),
+                              .is_container = field_uint(s, "container") != 0 ||
+                                              field_is_true(s, "container"),
                               .owner = field_uint(s, "ephemeralOwner"),
                               .changed_by = field_uint(s, "mzxid"),
                               .changed_ms = field_uint(s, "mtime"),
@@ -48,7 +49,8 @@ static void take_stat(void *ctx, const msgpack_object *result)
     if (s != NULL) json_from_msgpack(&n->json, s);
 }
 
-static int read_node(struct why *w, enum method method, struct bytes path, remote_result_fn fn, void *ctx)
+static int read_node(struct why *w, enum method method, struct bytes path,
+                     remote_result_fn fn, void *ctx)
 {
     struct ask a;
 
@@ -92,7 +94,8 @@ static const char *kind_of_node(struct why *w)
     if (w->node.children == 0) return "a node";
     if (stat_child(w, BYTES_LIT(".versions")).exists) return "a configuration";
     if (stat_child(w, BYTES_LIT("items")).exists) return "a queue";
-    return is_shedlock(w) ? "a ShedLock lock, which is held; its data names the host" : "a node";
+    return is_shedlock(w) ? "a ShedLock lock, which is held; its data names the host"
+                          : "a node";
 }
 
 /* Returns the exit status of an error that it has printed, or 0. */
@@ -106,9 +109,11 @@ static int fetch_locks(struct why *w)
         if (status != 0) return status;
         remote = &leader;
     }
-    const int code = lock_rows_fetch(w->o, remote, &(struct lock_request){ .path = w->path }, &w->owners, &w->locks);
+    const int code = lock_rows_fetch(
+        w->o, remote, &(struct lock_request){ .path = w->path }, &w->owners, &w->locks);
 
-    if (code != 0 && code != ERR_UNKNOWN_METHOD) status = ask_fail(w->o, code, remote->message);
+    if (code != 0 && code != ERR_UNKNOWN_METHOD)
+        status = ask_fail(w->o, code, remote->message);
     if (remote == &leader) remote_close(&leader);
     return status;
 }
@@ -119,7 +124,9 @@ static void put_node(struct why *w)
 {
     const struct node_facts *n = &w->node;
 
-    buf_printf(&w->text, "%" PRIu64 " %s, %" PRIu64 " bytes of data, changed %s ago by transaction %" PRIu64 "\n",
+    buf_printf(&w->text,
+               "%" PRIu64 " %s, %" PRIu64
+               " bytes of data, changed %s ago by transaction %" PRIu64 "\n",
                n->children, n->children == 1 ? "child" : "children", n->bytes,
                span_of(ms_since(clock_utc_ms(), n->changed_ms)).text, n->changed_by);
     if (n->owner == 0) return;
@@ -135,8 +142,12 @@ static void put_plain(struct why *w, const msgpack_object *lock, struct bytes ki
     if (lock != NULL) lock_put_parties(&w->text, "", &w->locks.data, lock, &w->owners);
     locks_put_deadlocks(&w->text, &w->locks.data);
     if (w->node.exists) put_node(w);
-    if (w->locks.data.type == MSGPACK_OBJECT_MAP) locks_put_caveats(&w->text, &w->locks.data);
-    else buf_put_text(&w->text, "holders and waiters are unknown: the server is older than this command\n");
+    if (w->locks.data.type == MSGPACK_OBJECT_MAP)
+        locks_put_caveats(&w->text, &w->locks.data);
+    else
+        buf_put_text(
+            &w->text,
+            "holders and waiters are unknown: the server is older than this command\n");
 }
 
 static void put_member(struct buf *out, const char *name, const msgpack_object *value)
@@ -154,7 +165,8 @@ static void put_json(struct why *w, const msgpack_object *lock, struct bytes kin
     buf_put_text(out, ",\"kind\":");
     json_put_string(out, kind);
     buf_put_text(out, ",\"stat\":");
-    buf_put_bytes_raw(out, w->node.json.len > 0 ? buf_bytes(&w->node.json) : BYTES_LIT("null"));
+    buf_put_bytes_raw(out,
+                      w->node.json.len > 0 ? buf_bytes(&w->node.json) : BYTES_LIT("null"));
     put_member(out, "lock", lock);
     put_member(out, "deadlocks", rpc_member(&w->locks.data, "deadlocks"));
     put_member(out, "complete", rpc_member(&w->locks.data, "complete"));
@@ -163,23 +175,29 @@ static void put_json(struct why *w, const msgpack_object *lock, struct bytes kin
 
 static int fail(const struct why *w)
 {
-    if (w->node_code != ERR_NO_QUORUM) return ask_fail(w->o, w->node_code, w->remote.message);
-    return report_error(w->o->command, w->node_code, "pass --any to see one server's last known state");
+    if (w->node_code != ERR_NO_QUORUM)
+        return ask_fail(w->o, w->node_code, w->remote.message);
+    return report_error(w->o->command, w->node_code,
+                        "pass --any to see one server's last known state");
 }
 
 /* A lock may have waiters but no node, and its users may lack the permission to read it. */
 static int tell(struct why *w)
 {
     w->node_code = read_node(w, METHOD_STAT, bytes_str(w->path), take_stat, &w->node);
-    if (w->node_code != 0 && w->node_code != ERR_NO_NODE && w->node_code != ERR_NOT_PERMITTED) return fail(w);
+    if (w->node_code != 0 && w->node_code != ERR_NO_NODE &&
+        w->node_code != ERR_NOT_PERMITTED)
+        return fail(w);
     const struct remote after_stat = w->remote;
     const int status = fetch_locks(w);
     const msgpack_object *lock = array_item(rpc_member(&w->locks.data, "locks"), 0);
-    const bool may_see = w->node_code == ERR_NOT_PERMITTED && field_is_true(&w->locks.data, "permitted");
+    const bool may_see =
+        w->node_code == ERR_NOT_PERMITTED && field_is_true(&w->locks.data, "permitted");
     struct buf kind = { 0 };
 
     if (status != 0) return status;
-    if (w->node_code != 0 && lock == NULL && !may_see) return ask_fail(w->o, w->node_code, after_stat.message);
+    if (w->node_code != 0 && lock == NULL && !may_see)
+        return ask_fail(w->o, w->node_code, after_stat.message);
     if (lock != NULL) lock_put_kind(&kind, lock);
     else buf_put_text(&kind, kind_of_node(w));
     (w->o->json ? put_json : put_plain)(w, lock, buf_bytes(&kind));

@@ -37,7 +37,7 @@ func (k *grantKind) releaseOf(result Map) (release ending) {
 	if k != nil {
 		release = k.release
 	}
-	release.function = firstNonEmpty(release.function, asString(result["release"]))
+	release.function = firstNonEmpty(release.function, asString(result["release_with"]))
 	return release
 }
 

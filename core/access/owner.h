@@ -9,8 +9,7 @@
 #include "core/tree/creators.h"
 
 #define RECIPE_OWNERS TREE_OWNERS
-#define RECIPES_OWNED                                                                      \
-    "/tidelock/owned" /* core/resolver/deployment/recipe_ownership.h */
+#define RECIPES_OWNED "/tidelock/owned" /* core/resolver/deployment/recipe_ownership.h */
 
 struct recipe_owner {
     char name[ACCESS_NAME_MAX + 1]; /* "": none */

@@ -62,7 +62,7 @@ static struct bytes release_name_of(const struct asking *a, const msgpack_object
 
     if (a->grant.release_name != NULL) return bytes_str(a->grant.release_name);
     return built_in != NULL ? bytes_str(built_in->name)
-                            : rpc_bytes(rpc_member(grant, "release"));
+                            : rpc_bytes(rpc_member(grant, "release_with"));
 }
 
 static void give_back(const struct asking *a, const msgpack_object *grant)
@@ -74,8 +74,8 @@ void grant_arrived_late(void *client, const msgpack_object *result)
 {
     const msgpack_object *grant = rpc_member(result, "value");
 
-    grant_return_late(client, &DECLARED_RELEASE, rpc_bytes(rpc_member(grant, "release")),
-                      grant);
+    grant_return_late(client, &DECLARED_RELEASE,
+                      rpc_bytes(rpc_member(grant, "release_with")), grant);
 }
 
 /* --- the time limit --- */

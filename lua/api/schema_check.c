@@ -499,7 +499,8 @@ void schema_check_args(lua_State *L, const struct schema *s,
 static void drop_unlisted_grant_fields(lua_State *L, const struct schema *s,
                                        const struct schema_type *result)
 {
-    static const char *const names[] = { "path", "paths", "token", "remaining", "release" };
+    static const char *const names[] = { "path", "paths", "token", "remaining",
+                                         "release_with" };
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (find_part(L, s, result->parts, bytes_str(names[i])) != NULL) continue;

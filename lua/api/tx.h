@@ -39,7 +39,8 @@
  *     tx:check_kind(path, recipe [, token])  fails with wrong_kind if another kind of recipe uses
  *                          `path`. With a token, an ephemeral node must be a grant of `recipe`.
  *                          If the caller may read `path`, returns true if it has no children, or
- *                          with a token the data of that grant, up to TX_FREE_BYTES; else nil
+ *                          with a token the data of that grant, up to TX_FREE_BYTES; else nil.
+ *                          Without a token, a second result is true if `path` is free
  *     tx:claim(path [, kind])  the same check, and marks `path` as this kind's while it is in use
  *     tx:reserve(path, name, ...)  fails with wrong_kind if `path` runs through the state of a
  *                          built-in recipe, or if one of these children is used for something

@@ -270,7 +270,7 @@ local function request_grant(c, class, name, args, given)
   local grant <const> = grant_of_result(c, class, result)
   local watch <const> = native.watch_lock(c.raw or c, grant.path, grant.token)
   states[grant] = { watch = c.raw and shared.wrap_watch(c, watch) or watch, session = select(3, c:session()),
-                    release = release_name or result.release }
+                    release = release_name or result.release_with }
   local ended <const> = end_of(grant)
   if ended and (ended.code == "session_expired" or ended.code == "closed") then return false, ended end
   guards.add(grant)
@@ -287,7 +287,7 @@ end
 -- For a result that arrived when its coroutine had been closed.
 local function return_unreceived(c, release_name, result)
   if type(result) ~= "table" or type(result.path) ~= "string" or not result.token then return end
-  local name <const>, args = release_name or result.release, {}
+  local name <const>, args = release_name or result.release_with, {}
   if classes[name] and classes[name].late_args then args = classes[name].late_args(result) end
   if type(name) ~= "string" or not args then return end
   args.path, args.token, args.paths = result.path, result.token, result.paths

@@ -99,7 +99,7 @@ static void cache_name(lua_State *L, const char *name)
  * cache, so every run would miss it for the names that the host looks up in a grant. */
 void about_cache_names(lua_State *L)
 {
-    static const char *const names[] = { "path",      "paths", "token", "release",
+    static const char *const names[] = { "path",      "paths", "token", "release_with",
                                          "remaining", "data",  "try" };
     const struct recipe_state *s = state_of(L);
 

@@ -242,7 +242,8 @@ void grants_check_result(lua_State *L, struct tx_run *run, int result)
     /* The built-in recipes cannot change, so the check in their tests is enough. */
     if (!run->is_built_in || run->host->checks_outcomes) check_grant(L, run, result);
     if (f == run->host->frames) {
-        lua_pushliteral(L, "release");
+        /* Not "release": a client may make the result an object that has such a method. */
+        lua_pushliteral(L, "release_with");
         lua_pushstring(L, schema_name(&f->state->schema, f->grant.release));
         sandbox_set_entry(L, result);
         note_holders(L, run, result);

@@ -61,7 +61,7 @@ function read_type(short)
   return t
 end
 
-local GRANT_FIELDS <const> = { path = true, paths = true, token = true, remaining = true, release = true }
+local GRANT_FIELDS <const> = { path = true, paths = true, token = true, remaining = true, release_with = true }
 
 local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting." }
 

@@ -80,12 +80,12 @@ local function add_grant(run, grant)
 end
 
 local function see_acquisition(run, handle, name, result)
-  if type(result) ~= "table" or not result.release then return end
+  if type(result) ~= "table" or not result.release_with then return end
   local declared <const> = run.spec.grants[name]
   run.grants.latest = {
     handle = handle, session = host.session_of(handle), holds = 1, is_exclusive = declared.exclusive and true,
     resource = resource_of(name, declared, (select(2, host.request(handle)))),
-    path = result.path, paths = result.paths, token = result.token, release = result.release,
+    path = result.path, paths = result.paths, token = result.token, release = result.release_with,
   }
   add_grant(run, run.grants.latest)
 end

@@ -25,7 +25,7 @@ TIDELOCK = os.path.join(BUILD, "bin", "tidelock")
 # The recipe, the bug, and the text to replace.
 BUGS = [
     ("lock", "a new call overtakes the queue",
-     'if tx:check_kind(args.path, "lock") and not tx:delay(holder) then',
+     'if is_free and not tx:delay(holder) then',
      "if not tx:exists(holder) and not tx:delay(holder) then"),
     ("lock", "release ignores the token", "stat.czxid == token and", ""),
     ("lock", "a re-entrant call misses its session's grant",

@@ -11,28 +11,29 @@ end
 test("a grant names its release, which needs the token", function(t)
   local ann <const>, bob <const> = t:session(), t:session()
   local grant <const> = ann:call("declared.acquire", LOCK)
-  t:equal(grant, { path = "/pay/l/holder", token = t:stat(grant.path).czxid, release = "declared.acquire._release" })
+  t:equal(grant, { path = "/pay/l/holder", token = t:stat(grant.path).czxid,
+                   release_with = "declared.acquire._release" })
   local next_up <const> = bob:start("declared.acquire", LOCK)
-  t:equal(bob:call(grant.release, { path = grant.path, token = grant.token + 1 }), { released = false })
-  t:refused(bob:start(grant.release, { path = grant.path }), "bad_params")
-  t:refused(bob:start(grant.release, grant.path), "bad_params")
+  t:equal(bob:call(grant.release_with, { path = grant.path, token = grant.token + 1 }), { released = false })
+  t:refused(bob:start(grant.release_with, { path = grant.path }), "bad_params")
+  t:refused(bob:start(grant.release_with, grant.path), "bad_params")
   t:ok(next_up:waits())
-  t:equal(ann:call(grant.release, grant), { released = true })
-  t:equal(ann:call(grant.release, grant), { released = false })
+  t:equal(ann:call(grant.release_with, grant), { released = true })
+  t:equal(ann:call(grant.release_with, grant), { released = false })
   t:ok(next_up:value().token > grant.token)
 end)
 
 test("the supplied release deletes all of `paths`", function(t)
   local ann <const> = t:session()
   local grant <const> = ann:call("declared.both")
-  t:equal(ann:call(grant.release, grant), { released = true })
+  t:equal(ann:call(grant.release_with, grant), { released = true })
   t:ok(not t:exists("/first") and not t:exists("/second"))
 end)
 
 test("the server supplies no release beside the recipe's own, and nothing for other functions", function(t)
   local ann <const> = t:session()
   local grant <const> = ann:call("declared.noted", LOCK)
-  t:equal(grant.release, "declared.give")
+  t:equal(grant.release_with, "declared.give")
   for _, name in ipairs { "noted._release", "give._release", "give._remaining", "acquire._other", "_x._release" } do
     t:refused(ann:start("declared." .. name, grant), "no_function")
   end
@@ -41,7 +42,7 @@ end)
 test("only the outermost call gets the field `release`", function(t)
   t:put("outer", [[return { f = function(tx, args)
     local grant = tx:call("declared.acquire", args)
-    return { grant.release == nil, tx:call("declared.acquire._release", grant).released }
+    return { grant.release_with == nil, tx:call("declared.acquire._release", grant).released }
   end }]])
   t:equal(t:session():call("outer.f", LOCK), { true, true })
 end)
@@ -135,7 +136,7 @@ test("a claimed path is refused to other recipes, until it is unused", function(
   for _, name in ipairs { "lock.acquire", "rwlock.read", "election.campaign", "other.acquire" } do
     t:refused(ann:start(name, LOCK), "is used by the recipe declared")
   end
-  ann:call(grant.release, grant)
+  ann:call(grant.release_with, grant)
   t:advance(200000)
   t:ok(not t:exists("/pay"))
   ann:call("lock.acquire", LOCK)
@@ -152,9 +153,9 @@ test("the permission for a function covers its supplied functions, within the sa
   local grant <const> = ann:call("pay_lock.acquire", { path = "/pay/l", max_hold = 5000 })
   t:ok(ann:call("pay_lock.acquire._remaining", grant).remaining > 0)
   t:refused(eve:start("pay_lock.acquire._remaining", grant), "not_permitted")
-  t:refused(bob:start(grant.release, grant), "not_permitted")
-  t:equal(ann:call(grant.release, grant), { released = true })
-  t:refused(ann:start(grant.release, t:session():call("lock.acquire", { path = "/web/l" })), "not_permitted")
+  t:refused(bob:start(grant.release_with, grant), "not_permitted")
+  t:equal(ann:call(grant.release_with, grant), { released = true })
+  t:refused(ann:start(grant.release_with, t:session():call("lock.acquire", { path = "/web/l" })), "not_permitted")
 end)
 
 test("a team's recipe revokes the grants that it gave, and no others", function(t)

@@ -18,7 +18,7 @@ test("all locks get one token, exclude ordinary holders, and are released togeth
   bob:call("lock.release", earlier)
   local grant <const> = all(ann, "/b", "/a", "/b"):value()
   t:equal(grant, { path = "/a/holder", paths = { "/a/holder", "/b/holder" }, token = grant.token,
-                   release = "lock.release" })
+                   release_with = "lock.release" })
   t:ok(grant.token > earlier.token)
   t:equal(t:call("lock.holder", { path = "/b" }).token, grant.token)
   local on_a <const>, on_b <const> = one(bob, "/a"), one(bob, "/b")

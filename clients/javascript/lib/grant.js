@@ -96,7 +96,7 @@ class Grant {
   /** Starts the local deadline. `remaining` counts from `sent`, so after a wait it is read again. */
   async [limitHold] (name, sent, signal) {
     let { remaining } = this.#result
-    const reader = this.#kind.remaining || (this.#result.release && `${name}._remaining`)
+    const reader = this.#kind.remaining || (this.#result.release_with && `${name}._remaining`)
     if (reader && now() - sent > remaining / HOLD_REFRESH_SHARE) {
       const args = { path: this.#holding.path, token: this.token }
       sent = now()

@@ -97,7 +97,7 @@ const isGrant = value => typeof value?.path === 'string' && ['number', 'bigint']
 /** The server names the release function in the result of a declared grant. Returns undefined if there is none. */
 function kindWithRelease (kind, value) {
   if (kind?.release) return kind
-  return typeof value.release === 'string' ? { ...(kind ?? DECLARED), release: value.release } : undefined
+  return typeof value.release_with === 'string' ? { ...(kind ?? DECLARED), release: value.release_with } : undefined
 }
 
 /** What identifies a grant to its recipe. An undeclared function may use the field `paths` for something else. */

@@ -38,7 +38,7 @@ struct parked_call {
     bool recorded;         /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
-    bool wants_grant;       /* its function declares one, and has not returned yet */
+    bool wants_grant; /* its function declares one, and has not returned yet */
     bool has_guards;
     bool has_few_paths;     /* valid while it has watches */
     bool has_record;        /* call_records.h */
@@ -135,7 +135,8 @@ void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
 /* Withdraws the waiting call that has the asker's seq. */
 void call_abandon(struct resolver *r, const struct asker *a);
 /* Withdraws the waiting call with this error, in its next turn. */
-void call_fail_soon(struct resolver *r, struct parked_call *c, int code, struct bytes detail);
+void call_fail_soon(struct resolver *r, struct parked_call *c, int code,
+                    struct bytes detail);
 /* Makes a call wait like `saved`, whose pointers mean nothing, without running it: wait_probe.c. */
 struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
                                 struct bytes request);

@@ -128,7 +128,8 @@ enum cleanup_outcome cleanup_withdrawn_call(struct resolver *r, struct parked_ca
 {
     struct result result = { .code = code,
                              .index = -1,
-                             .message = c->why.len > 0 ? buf_bytes(&c->why) : bytes_str(error_name(code)) };
+                             .message = c->why.len > 0 ? buf_bytes(&c->why)
+                                                       : bytes_str(error_name(code)) };
     struct request q;
 
     CHECK(request_decode(c->request, &q) == 0);

@@ -16,9 +16,9 @@ enum { READ_STEPS = 10, STEP_BYTES = 256, DISK_US_MAX = 20000 };
 static const struct conflict {
     const char *recipe, *function, *suffix; /* with a final slash: all children */
 } CONFLICTS[] = {
-    { "lock", "acquire", "/holder" },      { "lock", "acquire_all", "/holder" },
-    { "election", "campaign", "/leader" }, { "rwlock", "read", "/writer" },
-    { "rwlock", "write", "/writer" },      { "rwlock", "write", "/readers/" },
+    { "lock", "acquire", "/holder" },        { "lock", "acquire_all", "/holder" },
+    { "election", "campaign", "/leader" },   { "rwlock", "read", "/writer" },
+    { "rwlock", "write", "/writer" },        { "rwlock", "write", "/readers/" },
     { "semaphore", "acquire", "/holders/" },
 };
 
@@ -50,7 +50,9 @@ static bool read_node(struct graph *g, struct bytes path, struct node *n)
 
 static void add_pin(struct graph *g, struct bytes path, uint64_t weight)
 {
-    const struct pinned p = { .offset = g->text.len, .path.len = path.len, .by = g->call_count, .weight = weight };
+    const struct pinned p = {
+        .offset = g->text.len, .path.len = path.len, .by = g->call_count, .weight = weight
+    };
 
     buf_put_bytes_raw(&g->text, path);
     buf_put(&g->pin_room, &p, sizeof p);
@@ -76,7 +78,8 @@ static bool pin_grants(struct graph *g, struct parked_call *c, const struct requ
             is_marked = true;
         } else if (is_marked && w.kind == WANT_GUARD) {
             if (!read_node(g, w.path, &n) || n.czxid != w.token) {
-                call_ready(g->r, c); /* its next run fails anyway, and others may wait behind it */
+                call_ready(
+                    g->r, c); /* its next run fails anyway, and others may wait behind it */
                 return false;
             }
             if (n.owner != c->asker.session || n.life == NODE_LEASED) return false;
@@ -86,7 +89,8 @@ static bool pin_grants(struct graph *g, struct parked_call *c, const struct requ
     return is_marked;
 }
 
-static void pin_places(struct graph *g, const struct parked_call *c, const struct request *q)
+static void pin_places(struct graph *g, const struct parked_call *c,
+                       const struct request *q)
 {
     struct buf locks = { 0 };
     struct node note;
@@ -96,7 +100,9 @@ static void pin_places(struct graph *g, const struct parked_call *c, const struc
         const struct bytes lock = read_bytes(&each, SIZE_MAX);
 
         g->steps += READ_STEPS;
-        if (!wait_find_note(g->r, c, lock, &note) || note.data.len == 0 || path_check(note.data) != 0) continue;
+        if (!wait_find_note(g->r, c, lock, &note) || note.data.len == 0 ||
+            path_check(note.data) != 0)
+            continue;
         struct buf place = { 0 };
 
         buf_put_bytes_raw(&place, note.data);
@@ -116,7 +122,8 @@ static bool acts_by_itself(struct graph *g, const struct request *q)
     if (call_is_built_in(g->r, q)) return false;
     g->steps += 2 * READ_STEPS;
     return script_node_data(v, SCRIPT_EVENTS, q->recipe).len > 0 ||
-           (script_node_read(v, LATER_DIRECTORY, q->recipe, &timers) && timers.children > 0);
+           (script_node_read(v, LATER_DIRECTORY, q->recipe, &timers) &&
+            timers.children > 0);
 }
 
 static bool waits_forever(const struct resolver *r, const struct parked_call *c)
@@ -135,7 +142,8 @@ static void add_call(struct graph *g, struct parked_call *c)
         return;
     }
     pin_places(g, c, &q);
-    buf_put(&g->call_room, &(struct blocked){ .call = c, .is_stuck = true }, sizeof(struct blocked));
+    buf_put(&g->call_room, &(struct blocked){ .call = c, .is_stuck = true },
+            sizeof(struct blocked));
     g->call_count++;
 }
 
@@ -150,7 +158,9 @@ static void add_calls(struct graph *g)
             struct parked_call *c = CONTAINER_OF(link, struct parked_call, by_lane);
 
             if (!waits_forever(g->r, c)) continue;
-            if (g->steps > DEADLOCK_SEARCH_STEPS_MAX / 2 || kv_took_us(&g->r->pending.view) > until_us) return;
+            if (g->steps > DEADLOCK_SEARCH_STEPS_MAX / 2 ||
+                kv_took_us(&g->r->pending.view) > until_us)
+                return;
             add_call(g, c);
         }
     }
@@ -184,7 +194,8 @@ static size_t add_edge(struct graph *g, size_t at, uint64_t weight)
 {
     struct edge e = { .first_pin = at, .weight = weight };
 
-    while (at < g->pin_count && bytes_equal(g->pins[at].path, g->pins[e.first_pin].path)) at++;
+    while (at < g->pin_count && bytes_equal(g->pins[at].path, g->pins[e.first_pin].path))
+        at++;
     e.pin_count = at - e.first_pin;
     g->steps += e.pin_count;
     buf_put(&g->edge_room, &e, sizeof e);
@@ -197,7 +208,8 @@ static void add_node(struct graph *g, struct bytes path, uint64_t weight)
     const size_t at = first_pin_from(g, path);
 
     g->steps++;
-    if (at < g->pin_count && bytes_equal(g->pins[at].path, path)) (void) add_edge(g, at, weight);
+    if (at < g->pin_count && bytes_equal(g->pins[at].path, path))
+        (void) add_edge(g, at, weight);
 }
 
 /* `directory` ends with a slash. */
@@ -225,8 +237,8 @@ static uint64_t semaphore_need(struct graph *g, const struct request *q, struct 
     return weight > limit ? UINT64_MAX : limit - weight + 1;
 }
 
-static void add_conflict(struct graph *g, struct blocked *b, const struct request *q, struct bytes lock,
-                         struct bytes suffix)
+static void add_conflict(struct graph *g, struct blocked *b, const struct request *q,
+                         struct bytes lock, struct bytes suffix)
 {
     const bool weighs = request_calls(q, "semaphore", "acquire");
     struct buf path = { 0 };
@@ -282,9 +294,11 @@ static void add_edges(struct graph *g, struct blocked *b)
     } else if (watched.len > 0 && request_calls(&q, "semaphore", "acquire")) {
         struct reader first = reader_of(buf_bytes(&watched));
 
-        add_node(g, read_bytes(&first, SIZE_MAX), b->need); /* the place ahead, if it has one */
+        add_node(g, read_bytes(&first, SIZE_MAX),
+                 b->need); /* the place ahead, if it has one */
     } else if (watched.len > 0 && !is_known) {
-        b->need = add_nodes(g, buf_bytes(&watched), 1); /* a change of any one wakes the call */
+        b->need =
+            add_nodes(g, buf_bytes(&watched), 1); /* a change of any one wakes the call */
     }
     buf_fini(&watched);
 }
@@ -296,7 +310,8 @@ void graph_build(struct graph *g, struct resolver *r)
     g->calls = (void *) g->call_room.ptr;
     g->pins = (void *) g->pin_room.ptr;
     g->pin_count = g->pin_room.len / sizeof *g->pins;
-    for (size_t i = 0; i < g->pin_count; i++) g->pins[i].path.ptr = g->text.ptr + g->pins[i].offset;
+    for (size_t i = 0; i < g->pin_count; i++)
+        g->pins[i].path.ptr = g->text.ptr + g->pins[i].offset;
     if (g->pin_count > 0) qsort(g->pins, g->pin_count, sizeof *g->pins, by_path);
     for (size_t i = 0; i < g->call_count; i++) {
         struct blocked *b = &g->calls[i];

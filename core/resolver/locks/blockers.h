@@ -17,7 +17,7 @@ struct blocked {
 struct pinned {
     size_t offset; /* of the path in graph.text */
     struct bytes path;
-    size_t by; /* the index of the blocked call */
+    size_t by;       /* the index of the blocked call */
     uint64_t weight; /* of a semaphore's holder */
 };
 
@@ -34,7 +34,8 @@ struct graph {
     struct edge *edges;
     size_t call_count, pin_count, edge_count;
     struct buf call_room, pin_room, edge_room, text;
-    uint64_t steps; /* at the limit the graph lacks calls or edges, which only hides deadlocks */
+    uint64_t
+        steps; /* at the limit the graph lacks calls or edges, which only hides deadlocks */
 };
 
 void graph_build(struct graph *g, struct resolver *r);

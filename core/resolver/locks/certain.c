@@ -63,7 +63,8 @@ static struct blocked *youngest_of_cycle(struct graph *g, struct blocked *b, siz
     for (; b->walk != walk; b = stuck_at(g, b->followed)) b->walk = walk;
     struct blocked *youngest = b;
 
-    for (struct blocked *at = stuck_at(g, b->followed); at != b; at = stuck_at(g, at->followed)) {
+    for (struct blocked *at = stuck_at(g, b->followed); at != b;
+         at = stuck_at(g, at->followed)) {
         if (at->call->asker.began > youngest->call->asker.began) youngest = at;
     }
     return youngest;
@@ -82,7 +83,8 @@ static struct bytes lock_of_edge(const struct graph *g, const struct edge *e)
 
 static void fail(struct resolver *r, struct parked_call *c, struct deadlock_row row)
 {
-    const struct recipe_viewer viewer = viewer_of(&r->permissions, r->tally.access_zxid, c->asker.by);
+    const struct recipe_viewer viewer =
+        viewer_of(&r->permissions, r->tally.access_zxid, c->asker.by);
     struct buf text = { 0 };
 
     (void) deadlock_redact(r, &viewer, &row);
@@ -102,7 +104,8 @@ static void break_cycle(struct graph *g, struct blocked *victim)
         deadlock_add_step(&row, at->call->asker.session, lock_of_edge(g, at->followed));
         at = stuck_at(g, at->followed);
     } while (at != victim);
-    deadlock_store(&all->certain[all->certain_count++ % DEADLOCKS_KEPT], &row, victim->call->order);
+    deadlock_store(&all->certain[all->certain_count++ % DEADLOCKS_KEPT], &row,
+                   victim->call->order);
     all->totals.deadlocks++;
     victim->is_stuck = false;
     fail(g->r, victim->call, row);
@@ -115,7 +118,8 @@ void deadlocks_break_certain(struct resolver *r, struct work_item *w)
 
     (void) w;
     graph_build(&g, r);
-    r->locks->certain_due_ms = r->now_ms + DEADLOCK_SEARCH_MS + g.steps / DEADLOCK_STEPS_PER_PAUSE_MS;
+    r->locks->certain_due_ms =
+        r->now_ms + DEADLOCK_SEARCH_MS + g.steps / DEADLOCK_STEPS_PER_PAUSE_MS;
     for (size_t walk = 1; (stuck = reduce(&g)) != NULL; walk++)
         break_cycle(&g, youngest_of_cycle(&g, stuck, walk));
     graph_fini(&g);

@@ -5,18 +5,21 @@
 
 void deadlock_add_step(struct deadlock_row *row, uint64_t session, struct bytes path)
 {
-    if (row->length < DEADLOCK_STEPS_MAX) row->steps[row->length] = (struct deadlock_step){ session, path };
+    if (row->length < DEADLOCK_STEPS_MAX)
+        row->steps[row->length] = (struct deadlock_step){ session, path };
     row->length++;
 }
 
 void deadlock_store(struct deadlock *d, const struct deadlock_row *row, uint64_t id)
 {
     buf_clear(&d->paths);
-    for (uint32_t i = 0; i < deadlock_step_count(row); i++) buf_put_bytes(&d->paths, row->steps[i].path);
+    for (uint32_t i = 0; i < deadlock_step_count(row); i++)
+        buf_put_bytes(&d->paths, row->steps[i].path);
     struct reader paths = reader_of(buf_bytes(&d->paths));
 
     d->row = *row;
-    for (uint32_t i = 0; i < deadlock_step_count(row); i++) d->row.steps[i].path = read_bytes(&paths, SIZE_MAX);
+    for (uint32_t i = 0; i < deadlock_step_count(row); i++)
+        d->row.steps[i].path = read_bytes(&paths, SIZE_MAX);
     d->id = id;
     d->is_taken = false;
 }
@@ -32,23 +35,27 @@ void deadlocks_clear(struct locks *all)
     all->certain_due_ms = all->possible_due_ms = 0;
 }
 
-static bool may_use(const struct recipe_viewer *viewer, struct bytes recipe, struct bytes function,
-                    struct bytes path)
+static bool may_use(const struct recipe_viewer *viewer, struct bytes recipe,
+                    struct bytes function, struct bytes path)
 {
-    return rules_may(viewer->rules, rules_function(viewer->rules, recipe, function), PERMISSION_READ, path);
+    return rules_may(viewer->rules, rules_function(viewer->rules, recipe, function),
+                     PERMISSION_READ, path);
 }
 
-bool viewer_sees_lock(const struct resolver *r, const struct recipe_viewer *viewer, struct bytes path)
+bool viewer_sees_lock(const struct resolver *r, const struct recipe_viewer *viewer,
+                      struct bytes path)
 {
     if (viewer == NULL || viewer_sees_path(viewer, path)) return true;
     if (viewer->rules == NULL || path_check(path) != 0) return false;
     const struct known_lock *l = lock_find(r, path);
 
     return may_use(viewer, BYTES_LIT("lock"), BYTES_LIT("acquire"), path) ||
-           (l != NULL && l->recipe_len > 0 && may_use(viewer, lock_recipe(l), lock_function(l), path));
+           (l != NULL && l->recipe_len > 0 &&
+            may_use(viewer, lock_recipe(l), lock_function(l), path));
 }
 
-bool deadlock_redact(const struct resolver *r, const struct recipe_viewer *viewer, struct deadlock_row *row)
+bool deadlock_redact(const struct resolver *r, const struct recipe_viewer *viewer,
+                     struct deadlock_row *row)
 {
     bool sees_any = false;
 
@@ -72,9 +79,11 @@ void deadlock_put_text(const struct deadlock_row *row, struct buf *out)
         if (!is_last && i + 1 == DEADLOCK_STEPS_MAX) break;
         buf_printf(out, "%s waits for ", i == 0 ? "" : ", which");
         buf_put_bytes_raw(out, row->steps[i].path);
-        buf_printf(out, ", held by session %" PRIu64, row->steps[is_last ? 0 : i + 1].session);
+        buf_printf(out, ", held by session %" PRIu64,
+                   row->steps[is_last ? 0 : i + 1].session);
     }
-    if (i < row->length) buf_printf(out, ", and so on for %" PRIu32 " more locks", row->length - i);
+    if (i < row->length)
+        buf_printf(out, ", and so on for %" PRIu32 " more locks", row->length - i);
 }
 
 static struct deadlock *find_untaken(struct deadlock *all, size_t count)

@@ -5,7 +5,8 @@
 #include "core/resolver/locks/table.h"
 
 enum {
-    DEADLOCK_AGE_MS = 1000, /* of every call in a cycle, so that ordinary contention costs no search */
+    DEADLOCK_AGE_MS =
+        1000, /* of every call in a cycle, so that ordinary contention costs no search */
     DEADLOCK_SEARCH_MS = 250,
     /* A search gives up after so many steps, and a long one is followed by a longer pause. */
     DEADLOCK_SEARCH_STEPS_MAX = 200000,
@@ -20,8 +21,10 @@ void deadlock_add_step(struct deadlock_row *row, uint64_t session, struct bytes 
 void deadlock_store(struct deadlock *d, const struct deadlock_row *row, uint64_t id);
 void deadlocks_clear(struct locks *all);
 /* Replaces the paths that the viewer may not see. False if that is all of them. */
-bool deadlock_redact(const struct resolver *r, const struct recipe_viewer *viewer, struct deadlock_row *row);
-bool viewer_sees_lock(const struct resolver *r, const struct recipe_viewer *viewer, struct bytes path);
+bool deadlock_redact(const struct resolver *r, const struct recipe_viewer *viewer,
+                     struct deadlock_row *row);
+bool viewer_sees_lock(const struct resolver *r, const struct recipe_viewer *viewer,
+                      struct bytes path);
 
 static inline uint32_t deadlock_step_count(const struct deadlock_row *row)
 {

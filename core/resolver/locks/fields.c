@@ -34,10 +34,12 @@ static struct head read_long_head(struct reader *r, unsigned type)
     if (type >= 0xdc) return sized(r, HEAD_LIST, type - 0xdb);
     if (type >= 0xd9) return sized(r, HEAD_TEXT, type - 0xd9);
     if (type >= 0xd4) return (struct head){ HEAD_OTHER, 1 + (1u << (type - 0xd4)) };
-    if (type >= 0xd0) return sized(r, HEAD_UINT, type - 0xd0); /* signed, but never negative here */
+    if (type >= 0xd0)
+        return sized(r, HEAD_UINT, type - 0xd0); /* signed, but never negative here */
     if (type >= 0xcc) return sized(r, HEAD_UINT, type - 0xcc);
     if (type >= 0xca) return (struct head){ HEAD_OTHER, 4u << (type - 0xca) };
-    if (type >= 0xc7) return (struct head){ HEAD_OTHER, 1 + sized(r, HEAD_OTHER, type - 0xc7).number };
+    if (type >= 0xc7)
+        return (struct head){ HEAD_OTHER, 1 + sized(r, HEAD_OTHER, type - 0xc7).number };
     if (type >= 0xc4) return sized(r, HEAD_TEXT, type - 0xc4);
     return (struct head){ HEAD_OTHER, 0 };
 }
@@ -96,8 +98,11 @@ uint64_t packed_list(struct reader *r)
 
 struct reader packed_field(struct bytes map, struct bytes name)
 {
-    enum { SEARCHED_BYTES_MAX = 128 << 10 }; /* enough for the 64 paths of lock.acquire_all */
-    struct reader r = reader_of(bytes_of(map.ptr, map.len < SEARCHED_BYTES_MAX ? map.len : SEARCHED_BYTES_MAX));
+    enum {
+        SEARCHED_BYTES_MAX = 128 << 10
+    }; /* enough for the 64 paths of lock.acquire_all */
+    struct reader r = reader_of(
+        bytes_of(map.ptr, map.len < SEARCHED_BYTES_MAX ? map.len : SEARCHED_BYTES_MAX));
     const struct head h = read_head(&r);
 
     for (uint64_t i = 0; h.kind == HEAD_MAP && i < h.number && !r.bad; i++) {

@@ -2,7 +2,10 @@
 
 #include "core/tree/path.h"
 
-#define SUFFIX(text) { .ptr = (const uint8_t *) (text), .len = sizeof(text) - 1 }
+#define SUFFIX(text)                                                                       \
+    {                                                                                      \
+        .ptr = (const uint8_t *) (text), .len = sizeof(text) - 1                           \
+    }
 
 const struct holder_layout LAYOUTS[] = {
     { SUFFIX("/holder"), false, "lock" },       { SUFFIX("/leader"), false, "election" },

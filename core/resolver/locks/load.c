@@ -31,7 +31,8 @@ void locks_load_some(struct resolver *r, struct work_item *w)
     (void) w;
     if (key->len == 0) buf_put_u8(key, 'e');
     for (int i = 0; i < STEP_NODES && bytes < STEP_BYTES && kv_took_us(v) < until_us; i++) {
-        const enum kv_step step = kv_seek_step(v, BYTES_LIT("e"), buf_bytes(key), KV_FORWARD, 0, &next);
+        const enum kv_step step =
+            kv_seek_step(v, BYTES_LIT("e"), buf_bytes(key), KV_FORWARD, 0, &next);
 
         r->locks->is_loaded = step == KV_NONE;
         if (step == KV_NONE) break;

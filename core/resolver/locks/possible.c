@@ -51,13 +51,16 @@ static void note_cycle(struct cycle_search *s, size_t first, size_t last)
 /* Standby candidates and idle workers wait by design. */
 static bool is_standby(const struct request *q)
 {
-    return request_calls(q, "election", "campaign") || bytes_equal(q->recipe, BYTES_LIT("queue"));
+    return request_calls(q, "election", "campaign") ||
+           bytes_equal(q->recipe, BYTES_LIT("queue"));
 }
 
-static void visit(struct cycle_search *s, struct known_lock *l, size_t depth, uint64_t reserver);
+static void visit(struct cycle_search *s, struct known_lock *l, size_t depth,
+                  uint64_t reserver);
 
 /* A free lock can be reserved by a call that waits for further locks. Returns the session ahead of `c`. */
-static uint64_t reserver_of(struct cycle_search *s, const struct known_lock *l, const struct parked_call *c)
+static uint64_t reserver_of(struct cycle_search *s, const struct known_lock *l,
+                            const struct parked_call *c)
 {
     enum { READ_STEPS = 100 };
     struct reader nodes = reader_of(buf_bytes(&c->until_gone));
@@ -67,17 +70,21 @@ static uint64_t reserver_of(struct cycle_search *s, const struct known_lock *l, 
     const struct bytes ahead = read_bytes(&nodes, SIZE_MAX);
 
     s->steps += READ_STEPS;
-    return path_is_within(ahead, l->path) && node_read(&s->r->pending.view, ahead, &n) ? n.owner : 0;
+    return path_is_within(ahead, l->path) && node_read(&s->r->pending.view, ahead, &n)
+               ? n.owner
+               : 0;
 }
 
-static void follow_call(struct cycle_search *s, const struct known_lock *held, const struct parked_call *c, size_t depth)
+static void follow_call(struct cycle_search *s, const struct known_lock *held,
+                        const struct parked_call *c, size_t depth)
 {
     const struct request q = wait_request(c);
     struct buf paths = { 0 };
 
     if (!is_standby(&q)) wait_put_locks(s->r, c, &q, &paths);
     s->steps += 1 + c->request.len / 256;
-    for (struct reader each = reader_of(buf_bytes(&paths)); reader_left(&each) > 0; s->steps++) {
+    for (struct reader each = reader_of(buf_bytes(&paths)); reader_left(&each) > 0;
+         s->steps++) {
         struct known_lock *next = lock_make(s->r, read_bytes(&each, SIZE_MAX));
 
         if (next == held && request_calls(&q, "rwlock", "upgrade")) continue;
@@ -96,7 +103,8 @@ static bool has_waited_long(const struct resolver *r, const struct parked_call *
     return c->wants_grant && c->withdrawn == 0 && wait_age_ms(r, c) >= DEADLOCK_AGE_MS;
 }
 
-static void follow_session(struct cycle_search *s, const struct known_lock *held, uint64_t session, size_t depth)
+static void follow_session(struct cycle_search *s, const struct known_lock *held,
+                           uint64_t session, size_t depth)
 {
     const struct lane *lane = lane_find(s->r, session);
 
@@ -110,7 +118,8 @@ static void follow_session(struct cycle_search *s, const struct known_lock *held
     }
 }
 
-static void visit(struct cycle_search *s, struct known_lock *l, size_t depth, uint64_t reserver)
+static void visit(struct cycle_search *s, struct known_lock *l, size_t depth,
+                  uint64_t reserver)
 {
     if (depth == DEPTH_MAX) return;
     l->visit = s->r->locks->visits;
@@ -122,7 +131,8 @@ static void visit(struct cycle_search *s, struct known_lock *l, size_t depth, ui
 
         if (++s->steps > DEADLOCK_SEARCH_STEPS_MAX) break;
         /* A lock that keeps changing hands is busy, and not stuck. */
-        if (s->r->wall_ms - g->since_ms >= DEADLOCK_AGE_MS) follow_session(s, l, g->session, depth);
+        if (s->r->wall_ms - g->since_ms >= DEADLOCK_AGE_MS)
+            follow_session(s, l, g->session, depth);
     }
     l->slot = FINISHED;
 }

@@ -51,15 +51,19 @@ void locks_poll(struct resolver *r)
     if (all->since_ms == 0) all->since_ms = r->wall_ms;
     if (!all->is_loaded) work_add(r, &all->load, NULL, WORK_SYSTEM);
     if (r->calls->count == 0 && all->possible_count == 0) return;
-    if (r->now_ms >= all->certain_due_ms) work_add(r, &all->certain_search, NULL, WORK_SYSTEM);
-    if (r->now_ms >= all->possible_due_ms) work_add(r, &all->possible_search, NULL, WORK_SYSTEM);
+    if (r->now_ms >= all->certain_due_ms)
+        work_add(r, &all->certain_search, NULL, WORK_SYSTEM);
+    if (r->now_ms >= all->possible_due_ms)
+        work_add(r, &all->possible_search, NULL, WORK_SYSTEM);
 }
 
 /* --- locks --- */
 
-static struct known_lock *find_hashed(const struct locks *all, struct bytes path, uint64_t hash)
+static struct known_lock *find_hashed(const struct locks *all, struct bytes path,
+                                      uint64_t hash)
 {
-    for (struct table_link *at = table_chain(&all->by_path, hash); at != NULL; at = at->next) {
+    for (struct table_link *at = table_chain(&all->by_path, hash); at != NULL;
+         at = at->next) {
         struct known_lock *l = CONTAINER_OF(at, struct known_lock, link);
 
         if (at->hash == hash && bytes_equal(l->path, path)) return l;
@@ -115,7 +119,8 @@ void lock_set_function(struct known_lock *l, struct bytes recipe, struct bytes f
     if (bytes_equal(lock_recipe(l), recipe)) return;
     l->recipe_len = copy_name(l->recipe, recipe);
     l->kind = 0;
-    while (l->kind < LOCK_KINDS - 1 && !bytes_equal(recipe, bytes_str(KINDS[l->kind]))) l->kind++;
+    while (l->kind < LOCK_KINDS - 1 && !bytes_equal(recipe, bytes_str(KINDS[l->kind])))
+        l->kind++;
 }
 
 static void drop_idle(struct locks *all, bool contended, size_t kept)
@@ -140,8 +145,9 @@ void locks_trim(struct resolver *r)
 
 static uint64_t note_time(const struct resolver *r, struct lock_times *t, int64_t since_ms)
 {
-    static const uint32_t ends_ms[LOCK_BUCKETS - 1] = { 0,  0,   0,   1,   2,    5,    10,   20,
-                                                        50, 100, 200, 500, 1000, 2000, 5000, 10000 };
+    static const uint32_t ends_ms[LOCK_BUCKETS - 1] = { 0,    0,    0,    1,    2,   5,
+                                                        10,   20,   50,   100,  200, 500,
+                                                        1000, 2000, 5000, 10000 };
     const uint64_t ms = r->time_ms > since_ms ? (uint64_t) (r->time_ms - since_ms) : 0;
     size_t i = 0;
 
@@ -174,9 +180,11 @@ static void note_hold(struct resolver *r, const struct known_grant *g)
 
 /* --- grants --- */
 
-static struct known_grant *grant_find_hashed(const struct locks *all, struct bytes node, uint64_t hash)
+static struct known_grant *grant_find_hashed(const struct locks *all, struct bytes node,
+                                             uint64_t hash)
 {
-    for (struct table_link *at = table_chain(&all->by_node, hash); at != NULL; at = at->next) {
+    for (struct table_link *at = table_chain(&all->by_node, hash); at != NULL;
+         at = at->next) {
         struct known_grant *g = CONTAINER_OF(at, struct known_grant, link);
 
         if (at->hash == hash && bytes_equal(g->node, node)) return g;
@@ -190,7 +198,8 @@ struct known_grant *grant_find(const struct resolver *r, struct bytes node)
 }
 
 /* Does nothing for a known node, as in a reentrant call. */
-static void grant_add(struct resolver *r, struct known_lock *l, const struct known_grant *fields)
+static void grant_add(struct resolver *r, struct known_lock *l,
+                      const struct known_grant *fields)
 {
     struct locks *all = r->locks;
     const struct bytes node = fields->node;
@@ -227,15 +236,17 @@ static void grant_drop(struct locks *all, struct known_grant *g)
     idle_enter(all, l);
 }
 
-void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe, struct bytes node,
-                 const struct node *n)
+void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe,
+                 struct bytes node, const struct node *n)
 {
     if (grant_find(r, node) != NULL) return;
     struct known_lock *l = lock_make(r, lock);
 
     if (l->function_len == 0) lock_set_function(l, bytes_str(recipe), BYTES_LIT(""));
-    grant_add(r, l,
-              &(struct known_grant){ .session = n->owner, .token = n->czxid, .since_ms = n->ctime, .node = node });
+    grant_add(
+        r, l,
+        &(struct known_grant){
+            .session = n->owner, .token = n->czxid, .since_ms = n->ctime, .node = node });
     locks_trim(r);
 }
 
@@ -250,16 +261,19 @@ static struct bytes lock_of_node(struct bytes node, const struct request *q)
     return lock.len > 0 && path_is_within(node, lock) ? lock : path_parent(node);
 }
 
-static void note_grant(struct resolver *r, const struct parked_call *c, const struct request *q,
-                       struct bytes node)
+static void note_grant(struct resolver *r, const struct parked_call *c,
+                       const struct request *q, struct bytes node)
 {
-    struct known_grant g = { .session = c->asker.session, .token = r->tx.zxid, .since_ms = r->time_ms, .node = node };
+    struct known_grant g = { .session = c->asker.session,
+                             .token = r->tx.zxid,
+                             .since_ms = r->time_ms,
+                             .node = node };
     struct node n;
 
     if (node.len < 2) return;
     /* T1. A trigger may have deleted the node, and a reentrant call returns an older one. */
-    if (r->triggers->bindings_count > 0 || !r->locks->is_loaded || r->locks->has_overflowed ||
-        !r->out.is_built_in) {
+    if (r->triggers->bindings_count > 0 || !r->locks->is_loaded ||
+        r->locks->has_overflowed || !r->out.is_built_in) {
         if (!node_read(&r->pending.view, node, &n) || n.owner == 0) return;
         g.token = n.czxid;
         g.since_ms = n.ctime;
@@ -272,7 +286,8 @@ static void note_grant(struct resolver *r, const struct parked_call *c, const st
     note_wait(r, l, c);
 }
 
-void locks_note_result(struct resolver *r, const struct parked_call *c, const struct request *q)
+void locks_note_result(struct resolver *r, const struct parked_call *c,
+                       const struct request *q)
 {
     struct reader nodes = reader_of(buf_bytes(&r->out.paths));
 

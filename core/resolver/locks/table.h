@@ -9,7 +9,8 @@
 #include "core/resolver/locks.h"
 
 enum {
-    LOCKS_BYTES_MAX = LIMIT(64 << 20, 1 << 20), /* about 150,000 held locks; further ones are not listed */
+    LOCKS_BYTES_MAX = LIMIT(
+        64 << 20, 1 << 20), /* about 150,000 held locks; further ones are not listed */
     /* Idle locks that had a waiter, and as many others, which therefore cannot displace them. */
     LOCKS_IDLE_MAX = LIMIT(1024, 16),
     DEADLOCKS_KEPT = 16, /* of certain ones, and of possible ones */
@@ -84,12 +85,13 @@ void locks_trim(struct resolver *r);
 struct known_grant *grant_find(const struct resolver *r, struct bytes node);
 
 /* The call's result, which is in r->out, has been committed. */
-void locks_note_result(struct resolver *r, const struct parked_call *c, const struct request *q);
+void locks_note_result(struct resolver *r, const struct parked_call *c,
+                       const struct request *q);
 void locks_note_abandoned(struct resolver *r, const struct parked_call *c);
 void locks_follow(struct resolver *r, struct bytes ops);
 /* Adds a grant that this leader has not made. */
-void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe, struct bytes node,
-                 const struct node *n);
+void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe,
+                 struct bytes node, const struct node *n);
 
 /* load.c */
 void locks_load_some(struct resolver *r, struct work_item *w);

@@ -19,7 +19,8 @@ struct request wait_request(const struct parked_call *c)
 
 bool request_calls(const struct request *q, const char *recipe, const char *function)
 {
-    return bytes_equal(q->recipe, bytes_str(recipe)) && bytes_equal(q->function, bytes_str(function));
+    return bytes_equal(q->recipe, bytes_str(recipe)) &&
+           bytes_equal(q->function, bytes_str(function));
 }
 
 uint64_t wait_age_ms(const struct resolver *r, const struct parked_call *c)
@@ -54,7 +55,8 @@ static void put_from_arguments(const struct request *q, struct buf *paths)
 
         for (uint64_t i = 0; i < count && i < WAIT_LOCKS_MAX; i++) {
             path = packed_path(&field);
-            if (path.len > 0 && !script_names_have(buf_bytes(paths), path)) buf_put_bytes(paths, path);
+            if (path.len > 0 && !script_names_have(buf_bytes(paths), path))
+                buf_put_bytes(paths, path);
         }
     }
 }
@@ -78,15 +80,16 @@ static struct bytes lock_of_nodes(const struct resolver *r, struct bytes nodes)
 }
 
 /* The arguments of a user's recipe may mean anything, so the awaited nodes come first. */
-void wait_put_locks(const struct resolver *r, const struct parked_call *c, const struct request *q,
-                    struct buf *paths)
+void wait_put_locks(const struct resolver *r, const struct parked_call *c,
+                    const struct request *q, struct buf *paths)
 {
     struct buf watched = { 0 };
     struct bytes lock = { 0 };
 
     if (!call_is_built_in(r, q)) {
         watches_list_first(c, WATCHES_VISITED_MAX, &watched);
-        lock = lock_of_nodes(r, buf_bytes(c->until_gone.len > 0 ? &c->until_gone : &watched));
+        lock =
+            lock_of_nodes(r, buf_bytes(c->until_gone.len > 0 ? &c->until_gone : &watched));
     }
     if (lock.len > 0) buf_put_bytes(paths, lock);
     else put_from_arguments(q, paths);
@@ -98,7 +101,8 @@ void wait_put_locks(const struct resolver *r, const struct parked_call *c, const
     buf_fini(&watched);
 }
 
-bool wait_find_note(struct resolver *r, const struct parked_call *c, struct bytes lock, struct node *note)
+bool wait_find_note(struct resolver *r, const struct parked_call *c, struct bytes lock,
+                    struct node *note)
 {
     struct buf path = { 0 };
 

@@ -9,9 +9,10 @@ bool request_calls(const struct request *q, const char *recipe, const char *func
 uint64_t wait_age_ms(const struct resolver *r, const struct parked_call *c);
 
 /* Appends the paths of the call's locks, each as buf_put_bytes(). */
-void wait_put_locks(const struct resolver *r, const struct parked_call *c, const struct request *q,
-                    struct buf *paths);
+void wait_put_locks(const struct resolver *r, const struct parked_call *c,
+                    const struct request *q, struct buf *paths);
 /* Reads the node whose data is the path of the call's place in the lock's queue (lua/api/line.c). */
-bool wait_find_note(struct resolver *r, const struct parked_call *c, struct bytes lock, struct node *note);
+bool wait_find_note(struct resolver *r, const struct parked_call *c, struct bytes lock,
+                    struct node *note);
 
 #endif

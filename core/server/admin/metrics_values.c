@@ -333,13 +333,15 @@ static const struct lock_totals *lock_totals(const struct admin *a)
     return resolver_lock_totals(driver_resolver(a->driver));
 }
 
-static void put_lock_times(struct metrics_out *o, const struct lock_times by_kind[LOCK_KINDS])
+static void put_lock_times(struct metrics_out *o,
+                           const struct lock_times by_kind[LOCK_KINDS])
 {
     for (size_t kind = 0; kind < LOCK_KINDS; kind++) {
         struct counter_times times = { .sum_us = by_kind[kind].sum_ms * 1000 };
         char label[32];
 
-        static_assert(sizeof times.counts == sizeof by_kind->counts, "the buckets are the same");
+        static_assert(sizeof times.counts == sizeof by_kind->counts,
+                      "the buckets are the same");
         memcpy(times.counts, by_kind[kind].counts, sizeof times.counts);
         snprintf(label, sizeof label, "kind=\"%s\"", lock_kind_name(kind));
         metrics_put_times(o, &times, label);

@@ -21,7 +21,8 @@ static struct bytes present_acl(const struct service *s, const struct event *e)
     return (struct bytes){ 0 };
 }
 
-static struct bytes acl_of(const struct event_acl_generation *g, const struct event_acl_entry *e)
+static struct bytes acl_of(const struct event_acl_generation *g,
+                           const struct event_acl_entry *e)
 {
     return bytes_of(g->acls.ptr + e->acl_at, e->acl_len);
 }
@@ -34,7 +35,8 @@ static int compare_entries(const void *first, const void *second)
     return (a->event > b->event) - (a->event < b->event);
 }
 
-static struct bytes kept_acl(const struct event_acl_generation *g, const struct event_acl_entry *key)
+static struct bytes kept_acl(const struct event_acl_generation *g,
+                             const struct event_acl_entry *key)
 {
     const size_t count = g->entries.len / sizeof *key;
     const struct event_acl_entry *found =
@@ -49,8 +51,9 @@ struct bytes event_acl(const struct service *s, const struct event *e, uint64_t 
 {
     if (zxid > driver_tally(s->driver)->private_zxid) return (struct bytes){ 0 };
     if (s->feed.audience == WATCH_FIRE_LIVE) return present_acl(s, e);
-    const struct event_acl_entry key = { .zxid = zxid,
-                               .event = (uint32_t) (e - changes_at(&s->feed.changes, 0)) };
+    const struct event_acl_entry key = {
+        .zxid = zxid, .event = (uint32_t) (e - changes_at(&s->feed.changes, 0))
+    };
     const struct bytes acl = kept_acl(&s->event_acls.newer, &key);
 
     return acl.len > 0 ? acl : kept_acl(&s->event_acls.older, &key);

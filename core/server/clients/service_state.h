@@ -352,8 +352,8 @@ struct service {
     struct user_shares user_shares;
     struct user_loads loads;
     struct audit_log audit_log;
-    struct history_store *history;   /* borrowed; NULL: this server keeps none */
-    struct list history_reads; /* history_reads.h */
+    struct history_store *history; /* borrowed; NULL: this server keeps none */
+    struct list history_reads;     /* history_reads.h */
     bool stopping;
     bool has_lost_acls; /* MARKER_LOST_ACLS exists */
     uint64_t installs;  /* of snapshots; each changes the state without transactions */

@@ -330,6 +330,7 @@ function tx:validate(path, data) end
 ---@param recipe string
 ---@param token? integer
 ---@return true|string|nil # True if the path has no children. With a token, the data of that grant.
+---@return true|nil is_free Without a token: the path has at most an empty queue of waiting calls.
 function tx:check_kind(path, recipe, token) end
 
 --- Fails with the code `wrong_kind` unless the recipe can use `path` and the named children.

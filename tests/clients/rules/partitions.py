@@ -47,7 +47,7 @@ def take(s: Context, member: Dict[str, Any], number: int) -> Any:
 
 
 def release(s: Context, grant: Dict[str, Any]) -> None:
-    s.other.write("call", grant["release"], {"path": grant["path"], "token": grant["token"]})
+    s.other.write("call", grant["release_with"], {"path": grant["path"], "token": grant["token"]})
 
 
 def results(s: Context, function: str) -> List[Any]:

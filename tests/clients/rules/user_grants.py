@@ -72,7 +72,7 @@ def occupy(s: Context, name: str, **args: Any) -> Dict[str, Any]:
 
 
 def leave(s: Context, grant: Dict[str, Any]) -> None:
-    s.other.write("call", grant["release"], {"path": grant["path"], "token": grant["token"]})
+    s.other.write("call", grant["release_with"], {"path": grant["path"], "token": grant["token"]})
 
 
 def nodes(s: Context, name: str) -> List[str]:

@@ -54,6 +54,8 @@ def take_upgrade_steps(tests: Path) -> None:
     # A null guard is an error.
     replace(tests / "clients/python/driver.py", "args, guard=self.grants.get(guard))",
             "args, **self.guarded(guard))")
+    # A failed acquisition in Lua returns false.
+    replace(tests / "clients/lua/driver.lua", "if value == nil and err", "if not value and err")
     # The libraries need servers of 0.4.0 or later.
     replace(tests / "clients/rules/basics.py", "@rule\ndef features_that_a_server_lacks",
             "def features_that_a_server_lacks")

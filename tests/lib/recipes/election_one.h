@@ -41,7 +41,7 @@ static inline const char *elected(void)
     static char text[120];
 
     snprintf(text, sizeof(text),
-             "{\"path\"=>\"/e/leader\", \"release\"=>\"election.resign\", "
+             "{\"path\"=>\"/e/leader\", \"release_with\"=>\"election.resign\", "
              "\"token\"=>%d, \"value\"=>\"host-%d\"}",
              (int) token(), (int) leader());
     return text;

@@ -43,7 +43,7 @@ static const char *granted(void)
     static char text[80];
 
     snprintf(text, sizeof(text),
-             "{\"path\"=>\"/l/holder\", \"release\"=>\"lock.release\", \"token\"=>%llu}",
+             "{\"path\"=>\"/l/holder\", \"release_with\"=>\"lock.release\", \"token\"=>%llu}",
              (unsigned long long) token());
     return text;
 }

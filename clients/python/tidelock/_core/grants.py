@@ -32,7 +32,7 @@ def kind_with_release(kind: Optional[GrantKind], value: Dict[str, Any]) -> Optio
     """The server names the release function in the result of a declared grant."""
     if kind and kind.release:
         return kind
-    release = value.get("release")
+    release = value.get("release_with")
     return (kind or DECLARED)._replace(release=release) if isinstance(release, str) else None
 
 
@@ -164,7 +164,8 @@ class Grants:
             has_waited, hold.lease = now - write.made_at > write.lease * WAIT_SHARE, write.lease
             self._limit(hold, (now if has_waited else write.made_at) + hold.lease)
         elif type(remaining) in (int, float):
-            function = kind.remaining or ("release" in value and write.function + "._remaining")
+            is_declared = "release_with" in value
+            function = kind.remaining or (is_declared and write.function + "._remaining")
             if function and now - write.made_at > remaining / 1000 * WAIT_SHARE:
                 self._refresh(write, hold, function, now + remaining / 1000)
                 return

@@ -11,7 +11,8 @@
 enum {
     LOCKS_DEFAULT = 100,
     LOCKS_MAX = 1000,
-    PARTIES_BYTES_MAX = 1 << 20, /* of holders and waiters; the option `after` reaches the rest */
+    PARTIES_BYTES_MAX =
+        1 << 20, /* of holders and waiters; the option `after` reaches the rest */
 };
 
 struct locks_page {
@@ -30,7 +31,9 @@ static void put_holders(struct locks_page *a, const struct lock_row *row)
 {
     struct list_out list = { 0 };
 
-    for (size_t i = a->after; i < row->holder_count && a->parties_bytes + list.items.len < PARTIES_BYTES_MAX; i++) {
+    for (size_t i = a->after;
+         i < row->holder_count && a->parties_bytes + list.items.len < PARTIES_BYTES_MAX;
+         i++) {
         const struct lock_holder *h = &row->holders[i];
 
         pack_map(&list.items, 4);
@@ -48,7 +51,9 @@ static void put_waiters(struct locks_page *a, const struct lock_row *row)
 {
     struct list_out list = { 0 };
 
-    for (size_t i = a->after; i < row->waiter_count && a->parties_bytes + list.items.len < PARTIES_BYTES_MAX; i++) {
+    for (size_t i = a->after;
+         i < row->waiter_count && a->parties_bytes + list.items.len < PARTIES_BYTES_MAX;
+         i++) {
         const struct lock_waiter *w = &row->waiters[i];
 
         pack_map(&list.items, 4);
@@ -124,7 +129,8 @@ static void put_answer(struct buf *out, const struct lock_summary *s, struct loc
 void locks_answer(const struct conn *c, uint32_t msgid, const struct rpc_values *values,
                   struct buf *out)
 {
-    const struct rpc_value *path = &values->LOCK_LIST.path, *limit = &values->LOCK_LIST.limit;
+    const struct rpc_value *path = &values->LOCK_LIST.path,
+                           *limit = &values->LOCK_LIST.limit;
 
     if (c->service->installing) return rpc_error(out, msgid, ERR_STOPPING, NULL);
     if (path->given && path_check(path->bytes) != 0)
@@ -141,7 +147,8 @@ void locks_answer(const struct conn *c, uint32_t msgid, const struct rpc_values 
                                       .lock = put_lock,
                                       .deadlock = put_deadlock,
                                       .ctx = &a };
-    const struct lock_summary s = resolver_list_locks(driver_resolver(c->service->driver), &query);
+    const struct lock_summary s =
+        resolver_list_locks(driver_resolver(c->service->driver), &query);
 
     meter_add(c, s.work * METER_PERMISSION_STEPS);
     rpc_response_begin(out, msgid);

@@ -271,9 +271,12 @@ static bool seq_of(const struct rpc_message *m, struct request *r)
 /* A recipe call counts for the `path` in its arguments, or for the first of its `paths`. */
 static void note_path(struct service *s, const msgpack_object *params, struct bytes about)
 {
-    if (hot_paths_samples_next(&s->busy) && about.ptr[0] != '/' && params->via.array.size > 1) {
-        const msgpack_object *args = &params->via.array.ptr[1], *list = rpc_member(args, "paths");
-        const bool has_list = list != NULL && list->type == MSGPACK_OBJECT_ARRAY && list->via.array.size > 0;
+    if (hot_paths_samples_next(&s->busy) && about.ptr[0] != '/' &&
+        params->via.array.size > 1) {
+        const msgpack_object *args = &params->via.array.ptr[1],
+                             *list = rpc_member(args, "paths");
+        const bool has_list =
+            list != NULL && list->type == MSGPACK_OBJECT_ARRAY && list->via.array.size > 0;
 
         about = rpc_bytes(has_list ? list->via.array.ptr : rpc_member(args, "path"));
     }

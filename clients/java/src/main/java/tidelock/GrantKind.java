@@ -38,7 +38,7 @@ record GrantKind(Ending release, String remaining, Set<Trait> traits) {
                 && fields.get("token") instanceof Long)) {
             return null;
         }
-        return release == null && fields.get("release") instanceof String named ? Ending.declared(named) : release;
+        return release == null && fields.get("release_with") instanceof String named ? Ending.declared(named) : release;
     }
 
     Map<String, Object> releaseArgs(Map<String, Object> grant) {
