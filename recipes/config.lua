@@ -51,18 +51,14 @@ local GET_ARGS <const> = { path = "path", version = { "natural?", doc = "The ver
 local PUT_ARGS <const> = {
   path = "path",
   data = { "bytes", max = DATA_BYTES_MAX },
-  version = { "natural?", doc = "Write only if this is the latest version number; otherwise, the call fails with " ..
-                                "`conflict`. Pass 0 to write only if no value is stored yet." },
-  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "The number of versions to keep in the history. The setting " ..
-                                                      "also applies to later writes. A new configuration " ..
-                                                      "keeps 20 versions." },
+  version = { "natural?", doc = "Write only if this is the latest version, or with 0 only if no value is stored." },
+  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "The number of versions to keep from now on (initially 20)." },
 }
 local FOLLOW_ARGS <const> = {
   path = "path",
   after = { "natural", doc = "The last version that you have received, or 0 on the first call." },
-  zxid = { "natural?", doc = "The `zxid` (transaction ID) of the last version that you received. Pass it so that " ..
-                             "the call can detect a restart of the version numbers, for example after the " ..
-                             "configuration was deleted and created again." },
+  zxid = { "natural?", doc = "The `zxid` of the last version that you received. It lets the call detect that the " ..
+                             "version numbers have restarted." },
 }
 -- check_group() checks these lists, so that an error can identify the item.
 local PUT_ALL_ARGS <const> = { items = { "list", of = PUT_ARGS, min = 1, max = GROUP_MAX, check = false } }
@@ -71,7 +67,7 @@ local VALUES <const> = { "list", of = { "record?", fields = VALUE } }
 local CONFLICT <const> = { doc = "The `version` argument does not match the latest stored " ..
                                  "version.", fields = { version = "natural" } }
 local NOT_FOUND <const> = "No value was ever stored at the path."
-local NOT_KEPT <const> = { doc = "The requested version is not in the history that the server keeps.",
+local NOT_KEPT <const> = { doc = "The version is not in the history.",
                            fields = { oldest = "natural", newest = "natural" } }
 
 -- An item of a group, which the declaration does not check.
@@ -237,8 +233,7 @@ function config.put(tx, args)
 end
 
 config.about.get = {
-  doc = "Returns the latest version of the configuration value, or the version that you specify. If the version's " ..
-        "author is known, the result's `session` and `user` fields hold the author's session ID and user name.",
+  doc = "Returns a version of the value. `session` and `user` identify its author, if known.",
   args = GET_ARGS,
   result = { "record?", fields = VALUE, doc = "Nil if no value is stored at the path." },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -259,8 +254,8 @@ local function describe_briefly(tx, path, version)
 end
 
 config.about.versions = {
-  doc = "Lists all versions in the history, the oldest first. If their data exceeds 4 MB in total, the result may " ..
-        "omit the `size` field of the oldest versions. `config.list` always includes `size`.",
+  doc = "Lists all versions in the history, the oldest first. Beyond 4 MB of data, the oldest may lack `size`, " ..
+        "unlike in `config.list`.",
   args = { path = "path" },
   result = { "list", of = version_with { size = "natural?" } },
 }
@@ -281,8 +276,7 @@ end
 
 config.about.list = {
   doc = "Returns a page of the retained versions, the oldest first.",
-  args = { path = "path", after = { "natural?", doc = "To get the next page, pass the last version number of the " ..
-                                                      "previous page." } },
+  args = { path = "path", after = { "natural?", doc = "The last version of the previous page." } },
   result = { versions = { "list", of = version_with {} }, more = "boolean" },
 }
 function config.list(tx, args)
@@ -340,8 +334,7 @@ local function reached(tx, args, newest)
 end
 
 config.about.watch = {
-  doc = "Returns the next version of the configuration. Pass the version number that you already have as `after`. " ..
-        "If there is no newer version yet, the call waits for one.",
+  doc = "Waits for the version that follows `after`, and returns it.",
   waits = true,
   args = FOLLOW_ARGS,
   result = version_with { data = "bytes?", skipped = "boolean?", anew = "boolean?" },
@@ -361,8 +354,8 @@ function config.watch(tx, args)
 end
 
 config.about.await = {
-  doc = "Like `config.watch`, but returns the new version without its data. Fetch the data separately, by running " ..
-        "`config.get` as a read-only query on any server. This spreads the load when many clients watch a large value.",
+  doc = "Waits like `config.watch`, but omits the data. If many clients watch a large value, fetch it with " ..
+        "`config.get` as a query, which any server can run.",
   waits = true,
   args = FOLLOW_ARGS,
   result = version_with { skipped = "boolean?", anew = "boolean?" },
@@ -382,8 +375,7 @@ function config.await(tx, args)
 end
 
 config.about.history = {
-  doc = "Returns a page of newer versions, without waiting. Pass the last version number that you have as `after`. " ..
-        "If the result has `more = true`, call again with the last version number of the page.",
+  doc = "Returns a page of the versions that follow `after`, without waiting.",
   args = FOLLOW_ARGS,
   result = { versions = { "list", of = VALUE }, skipped = "boolean", anew = "boolean?", more = "boolean" },
 }
@@ -428,7 +420,7 @@ local function check_group(tx, args, name, check)
 end
 
 config.about.put_many = {
-  doc = "Like `config.put_all`, but returns `{items = ARRAY}` instead of a bare array.",
+  doc = "Like `config.put_all`, but returns `{items = ARRAY}`.",
   args = PUT_ALL_ARGS,
   result = { items = { "list", of = STORED } },
   errors = { conflict = CONFLICT },
@@ -438,7 +430,7 @@ function config.put_many(tx, args)
 end
 
 config.about.get_many = {
-  doc = "Like `config.get_all`, but returns `{items = ARRAY}` instead of a bare array.",
+  doc = "Like `config.get_all`, but returns `{items = ARRAY}`.",
   args = GET_ALL_ARGS,
   result = { items = VALUES },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -449,8 +441,7 @@ function config.get_many(tx, args)
 end
 
 config.about.put_all = {
-  doc = "Stores several values atomically. Each element of `items` is a map with the same arguments that " ..
-        "`config.put` takes.",
+  doc = "Stores several values atomically. Each item has the arguments of `config.put`.",
   args = PUT_ALL_ARGS,
   result = { "list", of = STORED },
   errors = { conflict = CONFLICT },
@@ -464,8 +455,7 @@ function config.put_all(tx, args)
 end
 
 config.about.get_all = {
-  doc = "Reads several values atomically. Each element of `items` is a map with the same arguments that " ..
-        "`config.get` takes.",
+  doc = "Reads several values atomically. Each item has the arguments of `config.get`.",
   args = GET_ALL_ARGS,
   result = VALUES,
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -612,15 +602,14 @@ config.about.diff = {
     from = "natural",
     to = "natural",
     lines = { "list", of = "bytes",
-              doc = "The lines of the diff. Each line has a two-character prefix: `-` and a space if it was " ..
-                    "removed, `+` and a space if it was added, or two spaces if it is unchanged. The line `...` " ..
+              doc = "Each line starts with `-` (removed), `+` (added) or a space, and then a space. The line `...` " ..
                     "stands for omitted unchanged lines." },
   },
   errors = {
     not_found = NOT_FOUND,
     not_kept = NOT_KEPT,
-    too_large = { doc = "The comparison is too large. Each version can have at most 6,000 lines, and at most 150 " ..
-                        "lines can differ. The diff must also fit in one response.",
+    too_large = { doc = "A version has over 6,000 lines, over 150 lines differ, or the diff does not fit in a " ..
+                        "response.",
                   fields = { lines = "natural?", differences = "natural?", bytes = "natural?" } },
   },
 }

@@ -89,12 +89,10 @@ counter.about.set = {
   args = {
     path = "path",
     value = "integer",
-    if_is = { "integer?", doc = "The value that you expect the counter to have (compare-and-set). If the counter " ..
-                                "has another value, the call fails." },
+    if_is = { "integer?", doc = "Set the counter only if it has this value (compare-and-set)." },
   },
   result = { value = "integer", before = "integer" },
-  errors = { conflict = { doc = "The counter's current value differs from the `if_is` " ..
-                                "argument.", fields = { value = "integer" } } },
+  errors = { conflict = { doc = "The counter's value differs from `if_is`.", fields = { value = "integer" } } },
 }
 function counter.set(tx, args)
   tx:check_kind(args.path, "counter")
@@ -109,7 +107,7 @@ function counter.set(tx, args)
 end
 
 counter.about.wait = {
-  doc = "Waits until the counter is greater than or equal to the `at_least` argument.",
+  doc = "Waits until the counter is `at_least` or more.",
   waits = true,
   args = { path = "path", at_least = "integer" },
   result = { value = "integer" },

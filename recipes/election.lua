@@ -37,15 +37,13 @@ local DELAY <const> = { "natural?", max = 60000, unit = "milliseconds",
                               "candidate is elected for this long." }
 
 local NOT_LEADER <const> = {
-  doc = "The token that you passed is not the current leader's token. The error describes the current leader, with " ..
-        "the same fields that `election.observe` returns.",
+  doc = "The token is not the current leader's. The details describe the current leader.",
   fields = { path = "path?", session = "integer?", token = "integer?", value = "bytes?", since = "integer?",
              after = "integer?" },
 }
 local PAGE_ARGS <const> = {
   path = "path",
-  after = { "bytes?", doc = "To get the next page, pass the `place` field of the last candidate on the " ..
-                            "previous page." },
+  after = { "bytes?", doc = "The `place` of the previous page's last candidate." },
   limit = { "integer?", min = 1, max = PAGE_MAX, doc = "The maximum number of candidates to return (default 200)." },
 }
 local CANDIDATES <const> = { "list", of = { place = "string", session = "integer", value = "bytes?",
@@ -160,8 +158,8 @@ function election.proclaim(tx, args)
 end
 
 election.about.observe = {
-  doc = "Returns the current leader. To wait for a change first, pass the `after` argument. If the leader changes " ..
-        "several times between two calls, you see only the latest leader.",
+  doc = "Returns the current leader, or with `after` waits for a change. It can skip leaders that came and went " ..
+        "between two calls.",
   waits = true,
   args = {
     path = "path",
@@ -169,14 +167,13 @@ election.about.observe = {
               doc = "Makes the call wait until the leader or its value changes. Pass the change marker from the " ..
                     "previous result, or 0 to wait until there is a leader." },
   },
-  result = { "record?", doc = "Describes the leader. If there is no leader, a call without `after` returns nil, " ..
-                              "and a call with `after` returns `{after = 0}`.", fields = {
+  result = { "record?", doc = "Without a leader: nil, or `{after = 0}` if you passed `after`.", fields = {
     path = "path?",
     session = "integer?",
     token = "integer?",
     value = "bytes?",
     since = { "integer?", doc = "The time at which the leader was elected." },
-    after = { "integer", doc = "A change marker. Pass it to the next call to wait for the next change." },
+    after = { "integer", doc = "The change marker for the next call." },
   } },
 }
 function election.observe(tx, args)
@@ -206,13 +203,11 @@ function election.resign(tx, args)
 end
 
 election.about.transfer = {
-  doc = "Transfers the leadership to a specific candidate. If that candidate withdraws before it takes over, the " ..
-        "first candidate in line becomes the leader instead.",
+  doc = "Transfers the leadership to a candidate, or to the first in line if that candidate withdraws meanwhile.",
   args = {
     path = "path",
     token = "integer",
-    to = { "string", doc = "The candidate that should become the leader. Pass its `place` field from the " ..
-                           "result of `election.list`." },
+    to = { "string", doc = "The new leader's `place`, from `election.list`." },
     ["..."] = "any",
   },
   result = { to = "string" },
@@ -237,7 +232,7 @@ function election.transfer(tx, args)
 end
 
 election.about.state = {
-  doc = "Returns a summary of the election. If there is a leader, the result also describes the leader.",
+  doc = "Returns a summary of the election and its leader.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no election at the path.", fields = {
     led = "boolean",
@@ -279,8 +274,7 @@ local function read_page(tx, args)
 end
 
 election.about.candidates = {
-  doc = "Like `election.list`, but returns only the array of candidates. Without `limit`, the call fails " ..
-        "if more than 200 candidates would be returned.",
+  doc = "Like `election.list`, but returns only the array of candidates.",
   args = PAGE_ARGS,
   result = CANDIDATES,
   errors = { too_large = "There are more than 200 candidates, and the call passed no `limit`." },

@@ -54,8 +54,7 @@ local function lease_of(path, number)
 end
 
 id.about.lease = {
-  doc = "Reserves the lowest free number for the caller's session. The numbers range from 0 to `size - 1`. Use it " ..
-        "to assign shards, worker numbers or ports.",
+  doc = "Reserves the lowest free number from 0 to `size - 1` for the caller's session, for example as a shard number.",
   grant = { release = "release", own_try = true },
   waits = true,
   args = {

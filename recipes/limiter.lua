@@ -109,8 +109,8 @@ local function write(tx, path, text, fill_ms)
 end
 
 limiter.about.take = {
-  doc = "Takes tokens from the rate limiter's token bucket. The request is allowed if the bucket has enough tokens " ..
-        "and no other call is waiting for them. A new bucket starts full.",
+  doc = "Takes tokens from the limiter's bucket, if it has enough and no other call is waiting. A new bucket starts " ..
+        "full.",
   waits = true,
   args = {
     path = "path",
@@ -128,11 +128,10 @@ limiter.about.take = {
     allowed = "boolean",
     left = "integer",
     wait_ms = { "natural",
-                doc = "If the request was denied, the estimated number of milliseconds until enough tokens are " ..
-                      "available. The estimate includes the time to serve calls that are already waiting." },
+                doc = "After a denial, the estimated milliseconds until the tokens are available, allowing for " ..
+                      "waiting calls." },
   },
-  errors = { too_heavy = { doc = "The call requests more tokens (`cost`) than the bucket can hold " ..
-                                 "(`burst`).", fields = { burst = "natural" } } },
+  errors = { too_heavy = { doc = "`cost` exceeds `burst`.", fields = { burst = "natural" } } },
 }
 function limiter.take(tx, args)
   tx:overdraft("data")

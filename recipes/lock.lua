@@ -49,8 +49,7 @@ local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
                               "normal release causes no delay." }
 local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX, unit = "milliseconds",
                            doc = "The maximum hold time: the holder loses the lock after this many milliseconds." }
-local REMAINING <const> = { "natural?", doc = "The number of milliseconds until the lock expires. Present only if " ..
-                                              "the lock was acquired with `max_hold`." }
+local REMAINING <const> = { "natural?", doc = "The milliseconds until `max_hold` ends, if it was set." }
 
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
 local function held_by(tx, holder)
@@ -101,8 +100,8 @@ lock.about.acquire = {
     path = "path",
     try = TRY,
     reentrant = { "boolean?",
-                  doc = "If true, a session that already holds the lock acquires it again immediately, with the " ..
-                        "same token. The session must then release the lock once for each acquisition." },
+                  doc = "If true, the holder's session acquires the lock again, with the same token. Each " ..
+                        "acquisition needs its own release." },
     delay = DELAY,
     max_hold = MAX_HOLD,
   },
@@ -251,12 +250,12 @@ function lock.release(tx, args)
 end
 
 lock.about.remaining = {
-  doc = "Returns how much longer the holder can keep a lock that was acquired with a time limit (`max_hold`).",
+  doc = "Returns how much of the time limit (`max_hold`) is left.",
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = {
     remaining = { "natural?",
-                  doc = "The remaining time in milliseconds. The value is 0 if your token no longer holds the lock. " ..
-                        "If the lock has no time limit, the field is absent." },
+                  doc = "The milliseconds left, or 0 if the token no longer holds the lock. Absent without a time " ..
+                        "limit." },
   },
 }
 function lock.remaining(tx, args)
@@ -283,7 +282,7 @@ function lock.holder(tx, args)
 end
 
 lock.about.state = {
-  doc = "Returns a summary of the lock. If the lock is held, the result also describes the holder.",
+  doc = "Returns a summary of the lock and its holder.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no lock at the path.", fields = {
     held = "boolean",

@@ -159,8 +159,7 @@ local function check_assigned(tx, args)
 end
 
 partitions.about.acquire = {
-  doc = "Waits until the previous owner of an assigned partition has released it, or has lost it and its lock delay " ..
-        "has passed. Then acquires the partition.",
+  doc = "Waits until an assigned partition is free and past its lock delay, and acquires it.",
   grant = { exclusive = { "path", "partition" } },
   waits = true,
   args = {

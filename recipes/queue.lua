@@ -331,20 +331,19 @@ queue.about.add = {
     value = { "bytes", max = VALUE_BYTES_MAX },
     priority = { "natural?", max = PRIORITY_MAX,
                  doc = "The item's priority (default 500). Items with lower numbers are delivered first." },
-    max = { "natural?", doc = "The maximum queue length. If the queue already has this many items, the call fails " ..
-                              "with `full`." },
-    id = { "name?", doc = "An ID that prevents duplicates: if the queue already has an item with this ID, nothing " ..
-                          "is added. An ID has up to 255 bytes. It must not contain `/` or start with `#`." },
+    max = { "natural?", doc = "The maximum queue length." },
+    id = { "name?", doc = "If the queue has an item with this ID, nothing is added. An ID has up to 255 bytes, and " ..
+                          "cannot contain `/` or start with `#`." },
     delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds",
-              doc = "The number of milliseconds to wait before the item can be delivered." },
-    max_attempts = { "natural?", min = 1, doc = "The maximum number of delivery attempts. If they all fail, the " ..
-                                                "item becomes a dead letter: it is kept, but no longer delivered." },
+              doc = "The milliseconds before the item can be delivered." },
+    max_attempts = { "natural?", min = 1, doc = "After this many failed attempts, the item is kept as a dead letter " ..
+                                                "and no longer delivered." },
   },
   result = {
     item = "string",
     id = "string?",
-    added = { "boolean?", doc = "True if the item was added, and false if its `id` was already in the queue. The " ..
-                                "field is present only if you passed `id`, `max_attempts` or a nonzero `delay`." },
+    added = { "boolean?", doc = "False if the `id` was already in the queue. Present only if you passed `id`, " ..
+                                "`max_attempts` or a nonzero `delay`." },
   },
   errors = { full = { doc = "The queue already has `max` items.", fields = { size = "natural" } } },
 }
@@ -453,17 +452,15 @@ local function claim_it(tx, path, item, record, lease)
 end
 
 queue.about.claim = {
-  doc = "Waits for the next item and claims it, so that no other worker receives it. Call `queue.done` when you " ..
-        "have processed the item. If your session ends first, the item is delivered again. A queue supports " ..
-        "thousands of claimed items at a time.",
+  doc = "Waits for the next item and claims it. The item is delivered again if your session ends before " ..
+        "`queue.done`. Thousands of items can be claimed at a time.",
   grant = { release = "give_back", own_try = true },
   waits = true,
   args = {
     path = "path",
     try = TRY,
     lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
-              doc = "A time limit for processing the item, in milliseconds. If the worker has not finished by then, " ..
-                    "it loses its claim on the item." },
+              doc = "The milliseconds after which the worker loses its claim." },
   },
   result = { "record?", doc = "Nil if you passed `try = true` and no item was immediately available.", fields = {
     item = "string",
@@ -503,10 +500,9 @@ local function end_claim(tx, args)
 end
 
 queue.about.done = {
-  doc = "Marks a claimed item as processed, which removes it permanently. Pass the result of `queue.claim` " ..
-        "as the arguments.",
+  doc = "Removes a claimed item. Pass the result of `queue.claim`.",
   args = CLAIM_ARGS,
-  result = { done = { "boolean", doc = "False if the worker had already lost or given up its claim on the item." } },
+  result = { done = { "boolean", doc = "False if the claim had already ended." } },
 }
 function queue.done(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
@@ -516,24 +512,20 @@ function queue.done(tx, args)
 end
 
 queue.about.give_back = {
-  doc = "Puts a claimed item back into the queue, normally at the front. If the queue counts delivery attempts for " ..
-        "the item (for example, because you set `max_attempts`), the call acts like `queue.retry` and records a " ..
-        "failed attempt.",
+  doc = "Puts a claimed item back at the front. If its attempts are counted, as with `max_attempts`, the call acts " ..
+        "like `queue.retry`.",
   args = {
     path = "path",
     token = "integer",
     item = "string?",
     unused = { "boolean?", check = false,
-               doc = "Pass true if the worker never started to process the item. The item is then delivered next, " ..
-                     "and this delivery does not count toward `max_attempts`. The client libraries pass true when " ..
-                     "they return an item that your code never received." },
-    error = { "bytes?", check = false, doc = "The reason why processing failed. It is stored if the queue counts " ..
-                                             "delivery attempts for the item (for example, because you set " ..
-                                             "`max_attempts`), and ignored otherwise." },
+               doc = "True if the worker never started on the item. It is then delivered next, and no attempt is " ..
+                     "counted." },
+    error = { "bytes?", check = false, doc = "Why processing failed. Kept only if the item's attempts are counted." },
     ["..."] = "any",
   },
   result = {
-    returned = { "boolean", doc = "False if the worker had already lost or given up its claim on the item." },
+    returned = { "boolean", doc = "False if the claim had already ended." },
     released = { "boolean", doc = "The same as `returned`." },
   },
 }
@@ -554,19 +546,19 @@ function queue.give_back(tx, args)
 end
 
 queue.about.retry = {
-  doc = "Reports that the worker failed to process a claimed item, and ends the worker's claim.",
+  doc = "Ends a claim as a failed attempt.",
   args = {
     path = "path",
     token = "integer",
     item = "string?",
     delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds", doc =
-      "The number of milliseconds to wait before the item is delivered again." },
+      "The milliseconds before the item can be delivered." },
     error = { "bytes?", doc = "The reason why the attempt failed. Only the first 1,024 bytes are kept." },
     ["..."] = "any",
   },
   result = {
-    returned = { "boolean", doc = "False if the worker had already lost or given up its claim on the item." },
-    dead = { "boolean", doc = "True if the item has no attempts left and is now a dead letter." },
+    returned = { "boolean", doc = "False if the claim had already ended." },
+    dead = { "boolean", doc = "True if the item is now a dead letter." },
   },
 }
 function queue.retry(tx, args)
@@ -582,11 +574,9 @@ function queue.retry(tx, args)
 end
 
 queue.about.extend = {
-  doc = "Gives the worker more time to process a claimed item, by restarting the time limit that you set with " ..
-        "`lease` in `queue.claim`.",
+  doc = "Restarts the time limit (`lease`) of a claimed item.",
   args = CLAIM_ARGS,
-  result = { extended = { "boolean", doc = "False if the worker had already lost or given up its claim " ..
-                                           "on the item." } },
+  result = { extended = { "boolean", doc = "False if the claim had already ended." } },
 }
 function queue.extend(tx, args)
   tx:check_kind(args.path, "queue", args.token)
@@ -630,10 +620,10 @@ local function dead_ids(tx, path, after, count)
 end
 
 queue.about.dead = {
-  doc = "Returns a page of dead letters: items that are no longer delivered because all their attempts failed.",
+  doc = "Returns a page of dead letters: items whose attempts have all failed.",
   args = {
     path = "path",
-    after = { "string?", doc = "To get the next page, pass the `after` field of the previous result." },
+    after = { "string?", doc = "The `after` of the previous page." },
     limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The maximum number of items to return (default 200)." },
   },
   result = {
@@ -667,7 +657,7 @@ local function find_named(tx, args)
 end
 
 queue.about.requeue = {
-  doc = "Moves a dead letter back into the queue, so that it is delivered again.",
+  doc = "Moves a dead letter back into the queue.",
   args = ID_ARGS,
   result = { requeued = "boolean" },
 }
@@ -743,8 +733,7 @@ local function preview_tracked(tx, path, item)
 end
 
 queue.about.peek = {
-  doc = "Returns the next item's value without removing the item. The result also has item counts, as in " ..
-        "`queue.state`.",
+  doc = "Returns the next item's value without removing it, and the counts of `queue.state`.",
   args = { path = "path" },
   result = {
     size = "natural",
@@ -776,13 +765,11 @@ queue.about.state = {
                               "whose delay has passed, but only 1,000 of them while 1,000 others are still delayed." },
     claimed = "natural",
     abandoned = { "integer",
-                  doc = "The number of items that must be delivered again because the worker that claimed " ..
-                        "them has died." },
+                  doc = "The number of claimed items whose worker has died." },
     waiting = "natural",
-    delayed = { "natural?", doc = "The number of items that are still delayed. The field is absent if the queue has " ..
-                                  "never used a feature such as `delay` or `max_attempts`." },
-    dead = { "natural?", doc = "The number of dead letters. The field is absent if the queue has never used a " ..
-                               "feature such as `delay` or `max_attempts`." },
+    delayed = { "natural?", doc = "The number of items that are still delayed. Absent until the queue uses a " ..
+                                  "feature such as `delay`." },
+    dead = { "natural?", doc = "The number of dead letters. Absent until the queue uses a feature such as `delay`." },
   } },
 }
 function queue.state(tx, args)

@@ -68,9 +68,8 @@ local MEMBER <const> = { id = "string", state = "string", data = "bytes", sessio
 local MEMBER_ARGS <const> = {
   path = "path",
   id = { "string?", doc = "The member's ID. Required unless you pass `token`." },
-  token = { "integer?", doc = "The token that `registry.join` returned. It identifies one registration: if the " ..
-                              "member is removed and joins again, calls with the old token no longer " ..
-                              "affect the member." },
+  token = { "integer?", doc = "The token from `registry.join`. An old token does not affect a member that has " ..
+                              "joined again." },
   ["..."] = "any",
 }
 
@@ -286,8 +285,8 @@ local function version_of(tx, path)
 end
 
 registry.about.join = {
-  doc = "Registers a member for the lifetime of the session. If the same session joins again with the same ID, the " ..
-        "call updates the member's state and data.",
+  doc = "Registers a member for the lifetime of the session. Joining again in that session updates the member's " ..
+        "state and data.",
   grant = { release = "leave" },
   args = {
     path = "path",
@@ -632,10 +631,9 @@ registry.about.list = {
     path = "path",
     version = { "natural?", doc = "To wait for a change, pass the `version` field of the previous result." },
     state = { "string?", one_of = STATE_NAMES,
-              doc = "Returns only the members in this state. A filtered page can be short or empty even though more " ..
-                    "pages follow, so always check the result's `more` field." },
-    after = { "string?", doc = "The position at which the page starts. If the previous result has `more = true`, " ..
-                               "pass its `after` field to get the next page." },
+              doc = "Returns only the members in this state. Such a page can be short or empty, so always check " ..
+                    "`more`." },
+    after = { "string?", doc = "The `after` of the previous page." },
     limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The maximum number of members to return (default 200)." },
     cursor = { "string?", doc = "To follow the registry, pass `\"\"` and then the `cursor` field of each result. " ..
                                 "The call waits until something has changed." },
@@ -688,8 +686,7 @@ local function describe_change(tx, node)
 end
 
 registry.about.changes = {
-  doc = "Returns recent changes to the registry, the oldest first. Pass the last registry version that you have " ..
-        "seen as `after`. If there are no newer changes yet, the call waits for one.",
+  doc = "Waits for changes that follow the registry version `after`, and returns them, the oldest first.",
   waits = true,
   args = { path = "path", after = "natural" },
   result = {

@@ -53,9 +53,9 @@ local function read_open(tx, path)
 end
 
 rollout.about.start = {
-  doc = "Starts a rollout, which gives a new configuration value to a percentage of the members (such as hosts or " ..
-        "customers). The other members keep the current value, which must already exist. The new value must pass " ..
-        "any [validating triggers](../recipes/triggers.md#validating-configuration-values) of the configuration.",
+  doc = "Gives a new value to a percentage of the members. The others keep the current value, which must exist. The " ..
+        "new value must pass any [validating triggers](../recipes/triggers.md#validating-configuration-values) of " ..
+        "the configuration.",
   args = { path = "path", data = { "bytes", max = DATA_BYTES_MAX }, percent = PERCENT },
   result = { percent = "natural" },
   errors = {
@@ -96,14 +96,12 @@ rollout.about.finish = {
   args = {
     path = "path",
     version = { "natural?",
-                doc = "Needed only if the configuration was changed during the rollout. Pass the configuration's " ..
-                      "latest version number to overwrite that change. Without this argument, such a change makes " ..
-                      "the call fail with `conflict`." },
+                doc = "To overwrite a change that was made during the rollout, pass the configuration's latest " ..
+                      "version." },
   },
   result = { version = "natural", zxid = "integer" },
   errors = {
-    conflict = { doc = "The configuration was changed during the rollout. The call also fails with this error if " ..
-                       "you pass a `version` that is not the latest.",
+    conflict = { doc = "The configuration was changed during the rollout, or `version` is not the latest.",
                  fields = { version = "natural" } },
     not_found = "No rollout is in progress.",
   },
@@ -167,19 +165,18 @@ local function value_for(tx, path, threshold)
 end
 
 rollout.about.get = {
-  doc = "Returns the configuration value that a member should use. Members that are included in the rollout get the " ..
-        "new value, and all others get the current value. The result has the fields that `config.get` returns, " ..
-        "except that the new value has no `version` until the rollout finishes.",
+  doc = "Returns the value that a member should use, like `config.get`. The new value has no `version` until the " ..
+        "rollout finishes.",
   waits = true,
   args = {
     path = "path",
     member = { "bytes", doc = "Any name that identifies the member, such as a host name or a customer ID." },
     after = { "natural?",
-              doc = "Makes the call wait until the member's value changes. Pass the number that the previous call " ..
-                    "returned in `result.after`, or 0 to wait for the first value." },
+              doc = "Makes the call wait until the member's value changes. Pass the previous result's `after`, or 0 " ..
+                    "to wait for the first value." },
   },
   result = {
-    new = { "boolean", doc = "True if the member gets the new value that is being rolled out." },
+    new = { "boolean", doc = "True if the member gets the new value." },
     after = "natural",
     data = "bytes?",
     version = "natural?",

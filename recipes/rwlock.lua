@@ -37,8 +37,7 @@ local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead o
 local DELAY <const> = { "natural?", max = 60000, unit = "milliseconds",
                         doc = "The lock delay, in milliseconds (default 5000). If the holder loses the lock, calls " ..
                               "that it excluded wait this much longer." }
-local NOT_HELD <const> = "The token does not hold the kind of lock that the call needs: a read lock to upgrade, or " ..
-                         "the write lock to downgrade."
+local NOT_HELD <const> = "The token holds no read lock to upgrade, or no write lock to downgrade."
 local HELD_AGAIN <const> = { doc = "The session has acquired the lock more than once (reentrantly). Release the " ..
                                    "extra acquisitions first.",
                              fields = { holds = "natural" } }
@@ -120,8 +119,7 @@ rwlock.about.read = {
     path = "path",
     try = TRY,
     reentrant = { "boolean?",
-                  doc = "If true, a session that already holds the lock acquires it again, in the mode (read or " ..
-                        "write) in which it holds the lock." },
+                  doc = "If true, a session that holds the read or write lock acquires it again, in the same mode." },
     delay = DELAY,
   },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
@@ -144,8 +142,7 @@ rwlock.about.write = {
   },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
                                               "lock immediately." },
-  errors = { deadlock = "The session already holds a read lock, and `reentrant = true` cannot turn it into the " ..
-                        "write lock. Use `rwlock.upgrade` instead." },
+  errors = { deadlock = "The session of a reentrant call holds a read lock. Use `rwlock.upgrade`." },
 }
 function rwlock.write(tx, args)
   return acquire(tx, args, "write")
@@ -182,17 +179,15 @@ local function directory_of_reader(tx, node)
 end
 
 rwlock.about.upgrade = {
-  doc = "Upgrades a read lock to the write lock. The call waits until all other readers have released their locks. " ..
-        "It is served before any other waiting call. The result has a new path and token, which replace those of " ..
-        "the read lock.",
+  doc = "Waits for the other readers, ahead of all waiting calls, and upgrades a read lock to the write lock. The " ..
+        "result replaces the old grant.",
   grant = { release = "release", own_try = true },
   waits = true,
   args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
                                               "lock immediately." },
   errors = {
-    deadlock = "Another reader is already waiting to upgrade. Each of the two readers would wait forever for the " ..
-               "other to release its read lock.",
+    deadlock = "Another reader is already waiting to upgrade, so each would wait for the other.",
     not_held = NOT_HELD,
     held_again = HELD_AGAIN,
   },
@@ -221,8 +216,7 @@ function rwlock.upgrade(tx, args)
 end
 
 rwlock.about.downgrade = {
-  doc = "Downgrades the write lock to a read lock. From then on, use the returned path and token instead of the " ..
-        "old ones.",
+  doc = "Downgrades the write lock to a read lock. The result replaces the old grant.",
   grant = { release = "release" },
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = GRANT,

@@ -109,7 +109,7 @@ local function grant(tx, args, weight)
 end
 
 semaphore.about.acquire = {
-  doc = "Waits until the requested number of permits (`weight`) is available, and acquires them.",
+  doc = "Waits for `weight` permits and acquires them.",
   grant = { release = "release", own_try = true },
   waits = true,
   args = {
@@ -123,8 +123,7 @@ semaphore.about.acquire = {
                                               "permits immediately." },
   errors = {
     conflict = { doc = "The semaphore already exists with a different `limit`.", fields = { limit = "natural" } },
-    too_heavy = { doc = "The call requests more permits (`weight`) than the semaphore has " ..
-                        "in total.", fields = { limit = "natural" } },
+    too_heavy = { doc = "`weight` exceeds the total number of permits.", fields = { limit = "natural" } },
     not_found = "The semaphore does not exist.",
   },
 }
@@ -181,8 +180,8 @@ function semaphore.release(tx, args)
 end
 
 semaphore.about.resize = {
-  doc = "Changes the semaphore's limit (its total number of permits). Lowering the limit takes no permits away from " ..
-        "current holders. However, a waiting call fails if it needs more permits than the new limit.",
+  doc = "Changes the total number of permits. Holders keep theirs, but a waiting call fails if it needs more than " ..
+        "the new limit.",
   args = { path = "path", limit = { "natural", min = 1 } },
   result = { limit = "natural", used = "natural" },
   errors = { not_found = "The semaphore does not exist." },

@@ -16,16 +16,13 @@ from typing import Callable, Dict, List
 
 import protocol_page
 import recipe_page
-from markdown_tables import table
+from markdown_tables import markdown_table, parse_table, table
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), "../.."))
 BUILD = os.environ.get("TIDELOCK_BUILD", os.path.join(ROOT, "build"))
 COMMAND = "python3 tests/docs/generate.py"
 BEGIN = "<!-- Generated from the code. To update, run: %s -->\n" % COMMAND
 END = "<!-- End of generated text. -->\n"
-# configuration.md states these once for all keys that begin with `user-`.
-PER_USER_NOTES = re.compile(r" The value 0 means no limit\. The limit applies only with "
-                            r"`access = closed`\.( Administrators are exempt\.)?")
 
 
 def output(program: str, *arguments: str) -> str:
@@ -41,18 +38,38 @@ def block(text: str) -> str:
     return "```text\n%s\n```\n" % text.strip("\n")
 
 
+def check_per_user_limit(name: str, default: str) -> None:
+    """The keys that begin with `user-` are described by hand, in limits.md."""
+    with open(os.path.join(ROOT, "docs/reference/limits.md"), encoding="utf-8") as file:
+        page = file.read().replace(",", "")
+    start = "| `%s` | %s " % (name, default.split(",")[0])
+    assert start in page, "docs/reference/limits.md has no row that starts with " + start
+
+
 def configuration() -> str:
     rows = []
     for name, values, text in rows_of("keys"):
         description, _, default = text.partition(" Default: ")
-        description = PER_USER_NOTES.sub("", description)
-        rows.append(["`%s`" % name, description, values, default])
+        if name.startswith("user-"):
+            check_per_user_limit(name, default)
+        else:
+            rows.append(["`%s`" % name, description, values, default])
     return table(["Key", "Description", "Values", "Default"], rows)
 
 
 def errors() -> str:
-    return table(["Name", "Code", "Message", "Retried", "Exit status"],
-                 [["`%s`" % name, *rest] for name, *rest in rows_of("errors")])
+    rows = [["`%s`" % name, *rest] for name, *rest in rows_of("errors")]
+    retried = ", ".join(row[0] for row in rows if row[3] == "yes")
+    return (table(["Name", "Code", "Message", "Exit status"], [row[:3] + row[4:] for row in rows])
+            + "\nThese errors are [retried](#retries): %s.\n" % retried)
+
+
+def metrics() -> str:
+    """Writes the labels after the name, as Prometheus does, because few metrics have any."""
+    rows = parse_table(output("tidelockd", "--print-metrics"))
+    return markdown_table(["Name and labels", "Type", "Description"],
+                          [[name[:-1] + "{%s}`" % labels if labels else name, kind, text]
+                           for name, kind, labels, text in rows])
 
 
 def cli() -> str:
@@ -85,7 +102,7 @@ PAGES: Dict[str, Callable[[str], str]] = {
     "cli.md": lambda page: updated(page, cli),
     "configuration.md": lambda page: updated(page, configuration),
     "errors.md": lambda page: updated(page, errors),
-    "metrics.md": lambda page: updated(page, lambda: output("tidelockd", "--print-metrics")),
+    "metrics.md": lambda page: updated(page, metrics),
     "protocol.md": lambda page: updated(page, protocol),
 }
 

@@ -1,6 +1,12 @@
-"""tables.py -- writes Markdown tables."""
+"""markdown_tables.py -- reads and writes Markdown tables."""
 import re
-from typing import Iterable, Sequence
+from typing import Iterable, List, Sequence
+
+
+def parse_table(paragraph: str) -> List[List[str]]:
+    """Returns the cells of the rows below the heading."""
+    return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
+            for line in paragraph.splitlines()[2:]]
 
 
 def escape(text: str) -> str:

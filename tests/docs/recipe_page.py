@@ -6,18 +6,27 @@ codes. A description that several functions share appears once.
 import re
 from typing import Dict, List, NamedTuple, Tuple
 
-from markdown_tables import markdown_table
+from markdown_tables import markdown_table, parse_table
 
 Shared = Dict[Tuple[str, ...], List[str]]  # the functions that each list item applies to
 
-# The page's section "Conventions" explains `try`, `path`, `token` and the result of `state`.
+# The page's section "Conventions" explains these arguments, results and types once.
+COMMON_FIELDS = {
+    "`delay`": re.compile(r"The lock delay, in milliseconds \(default 5000\)\..*"),
+    "`result.released`": re.compile(r"(False|True only) if .* with this token\.|The same as .*"),
+    "`result.resting`": re.compile(r"True (if the lock is in its|during the) lock delay.*"),
+}
+GRANT = re.compile(r" The result is an? (exclusive )?grant(, which `[\w.]+` releases)?\.")
+USUAL_TYPE = re.compile(r"\b(?:(path\??): path|(data\??): bytes|((?:id|item|user)\??): string)\b")
 TRY_ARGUMENT = re.compile(r"If true, the call returns nil instead of waiting[ \w]*\.")
 TRY_RESULT = re.compile(r"Nil if you passed `try = true` and [^.]* immediately[ \w]*\.")
 OBVIOUS = [("`path`", "path"), ("`token`", "integer")]
 OPEN_ARGUMENTS = "Additional arguments are allowed."
 # These repeat the arguments of another function, which the function's description names.
 ITEM_FIELDS = re.compile(r"`items\[\]\.\w+`: .*")
-UNUSED_PATH = re.compile(r" Nil if there is no [\w ]+ at the path\.")
+UNUSED_PATH = re.compile(r" Nil if ([\w ]+ at the path|the \w+ does not exist)\.")
+# A range or a size implies the type, as in `natural (1 to 400)` or `bytes (at most 4096 bytes)`.
+IMPLIED_TYPE = re.compile(r"(?<!list of )(?:natural|integer|bytes) \(([^()]*)\)")
 # A list item already has a colon, so such a condition moves into a sentence of its own.
 CONDITION = re.compile(r"^With (`\w+`): (.)(.*)")
 
@@ -28,33 +37,34 @@ class Tables(NamedTuple):
     errors: Shared
 
 
-def rows(paragraph: str) -> List[List[str]]:
-    return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
-            for line in paragraph.splitlines()[2:]]
-
-
 def short_type(text: str) -> str:
     """Omits the types that the page's section "Conventions" declares to be the default."""
-    text = re.sub(r"\b(path\??): path\b", r"\1", text)
+    text = USUAL_TYPE.sub(r"\1\2\3", text)
     return re.sub(r": (integer|natural)(?=[,}])", "", text)
+
+
+def add_field(function: str, field: Tuple[str, str, str], fields: Shared) -> None:
+    name, _, description = field
+    if name not in COMMON_FIELDS or not COMMON_FIELDS[name].fullmatch(description):
+        fields.setdefault(field, []).append(function)
 
 
 def argument(function: str, row: List[str], fields: Shared) -> str:
     """Returns the argument's part of the signature, and adds its description to `fields`."""
     quoted, kind, description = row
     name = quoted.strip("`") + ("?" if ", optional" in kind else "")
-    kind = kind.replace(", optional", "")
+    kind = IMPLIED_TYPE.sub(r"\1", kind.replace(", optional", ""))
     if quoted == "`try`" and TRY_ARGUMENT.fullmatch(description):
         return name
     if not description:
         return name if (quoted, kind) in OBVIOUS else "%s: %s" % (name, kind)
     description = ITEM_FIELDS.sub("", description)
-    fields.setdefault((quoted, kind, description), []).append(function)
+    add_field(function, (quoted, kind, description), fields)
     return name
 
 
 def condition_last(found: "re.Match[str]") -> str:
-    return "%s%s This field applies only if you pass %s." % (found[2].upper(), found[3], found[1])
+    return "%s%s Only with %s." % (found[2].upper(), found[3], found[1])
 
 
 def result(function: str, paragraph: str, fields: Shared) -> str:
@@ -62,7 +72,7 @@ def result(function: str, paragraph: str, fields: Shared) -> str:
     text, *described = re.split(r"(?<=\.) (`[\w.]+`): ", paragraph[len("Result: "):])
     for name, description in zip(described[::2], described[1::2]):
         description = CONDITION.sub(condition_last, description)
-        fields.setdefault(("`result." + name[1:], "", description), []).append(function)
+        add_field(function, ("`result." + name[1:], "", description), fields)
     if function.endswith(".state"):
         text = UNUSED_PATH.sub("", text)
     text = short_type(TRY_RESULT.sub("", text)).strip().replace("|", "\\|")
@@ -75,9 +85,9 @@ def add_function(section: str, tables: Tables) -> None:
     arguments, returns, description = [], "", []
     for paragraph in paragraphs:
         if paragraph.startswith("| Argument |"):
-            arguments = [argument(name, row, tables.fields) for row in rows(paragraph)]
+            arguments = [argument(name, row, tables.fields) for row in parse_table(paragraph)]
         elif paragraph.startswith("| Error code |"):
-            for code, details, meaning in rows(paragraph):
+            for code, details, meaning in parse_table(paragraph):
                 tables.errors.setdefault((code, short_type(details), meaning), []).append(name)
         elif paragraph == OPEN_ARGUMENTS:
             arguments.append("...")
@@ -85,7 +95,11 @@ def add_function(section: str, tables: Tables) -> None:
             returns = result(name, paragraph, tables.fields)
         else:
             description.append(" ".join(paragraph.splitlines()))
-    tables.functions.append(["%s `{%s}`" % (heading, ", ".join(arguments)), " ".join(description),
+    text = " ".join(description)
+    grant = GRANT.search(text)
+    if grant:
+        returns = "%s %s" % ("Exclusive grant" if grant[1] else "Grant", returns)
+    tables.functions.append(["%s `{%s}`" % (heading, ", ".join(arguments)), GRANT.sub("", text),
                              returns])
 
 

@@ -13,15 +13,12 @@
 /*  type       name                       labels          description */
 #define METRICS(M)                                                                         \
     M(INFO, build, "version, level",                                                       \
-      "Always 1. The `version` label is the server's Tidelock version. The `level` label " \
-      "is the newest data format version that the server supports.")                       \
+      "Always 1. The labels are the server's version and the newest format level that it " \
+      "supports.")                                                                         \
     M(INFO, cluster, "name", "Always 1. The label gives the name of the cluster.")         \
     M(INFO, zone, "zone",                                                                  \
-      "Always 1. The label gives the server's `zone` setting, and is empty if no zone is " \
-      "set.")                                                                              \
-    M(GAUGE, lead_priority, "",                                                            \
-      "Value of this server's `lead-priority` setting. The cluster prefers a leader with " \
-      "a higher value.")                                                                   \
+      "Always 1. The label gives the server's `zone` setting, if any.")                    \
+    M(GAUGE, lead_priority, "", "This server's `lead-priority` setting.")                  \
     M(GAUGE, process_start_time_seconds, "",                                               \
       "Start time of the process as a Unix timestamp.")                                    \
     M(COUNTER, process_cpu_seconds, "", "CPU time used by all threads.")                   \
@@ -36,31 +33,23 @@
       "Time that this server has spent without a leader.")                                 \
     M(GAUGE, voters, "", "Number of voting members.")                                      \
     M(GAUGE, failures_tolerated, "",                                                       \
-      "Number of additional voting servers that can fail without an outage. At 0, the "    \
-      "next failure causes an outage. Only the leader reports this metric.")               \
+      "Further voters that can fail without an outage. Leader only.")                      \
     M(COUNTER, chosen_slots, "",                                                           \
-      "Number of entries (slots) in the replicated log that this server knows to be "      \
-      "committed.")                                                                        \
+      "Log entries (slots) that this server knows to be committed.")                       \
     M(COUNTER, applied_slots, "",                                                          \
-      "Number of entries (slots) in the replicated log that this server has applied to "   \
-      "its data.")                                                                         \
+      "Log entries (slots) that this server has applied to its data.")                     \
     M(GAUGE, peer_connected, "peer, direction",                                            \
-      "1 if this server is connected to the server in the `peer` label. The `direction` "  \
-      "label distinguishes the incoming connection from the outgoing one.")                \
+      "1 if the incoming or outgoing connection to `peer` is up.")                         \
     M(GAUGE, peer_responding, "peer",                                                      \
-      "1 if the server in the `peer` label has responded within the election timeout. "    \
-      "Only the leader reports this metric.")                                              \
+      "1 if `peer` has responded within the election timeout. Leader only.")               \
     M(GAUGE, peer_lag_slots, "peer",                                                       \
-      "Number of log entries (slots) that the server in the `peer` label has not applied " \
-      "yet. Only the leader reports this metric.")                                         \
+      "Log entries (slots) that `peer` has not applied yet. Leader only.")                 \
     M(HISTOGRAM, loop_turn_seconds, "", "Duration of event-loop iterations.")              \
     M(COUNTER, loop_stalls, "",                                                            \
-      "Number of event-loop iterations that took longer than the heartbeat interval "      \
-      "(`heartbeat-ms`).")                                                                 \
+      "Event-loop iterations that took longer than `heartbeat-ms`.")                       \
     M(HISTOGRAM, log_sync_seconds, "",                                                     \
-      "Time taken to write to the Paxos log and sync it to disk. The values are a "        \
-      "sample: "                                                                           \
-      "when writes overlap, only the first is measured.")                                  \
+      "Time to write and sync the Paxos log. Of overlapping writes, only the first is "    \
+      "measured.")                                                                         \
     M(GAUGE, log_sync_recent_seconds, "",                                                  \
       "Moving average of the time to write and sync the Paxos log.")                       \
     M(GAUGE, log_bytes, "", "Size of the Paxos log.")                                      \
@@ -73,30 +62,28 @@
     M(GAUGE, disk_full, "",                                                                \
       "1 if this server's disk is full. The server then rejects writes that add data.")    \
     M(GAUGE, quarantined_requests, "",                                                     \
-      "Number of requests that are blocked (quarantined) because they crashed or "         \
-      "stalled a server in the last 10 minutes.")                                          \
+      "Requests that are blocked because they crashed or stalled a server in the last 10 " \
+      "minutes.")                                                                          \
     M(GAUGE, background_skipped, "",                                                       \
-      "Number of session ends, expiries, timers and migrations that the leader skips "     \
-      "because it cannot process them. The value is always 0 on followers.")               \
+      "Session ends, expiries, timers and migrations that the leader skips because it "    \
+      "cannot process them. Always 0 on followers.")                                       \
     M(GAUGE, background_suspended, "",                                                     \
       "1 if this server was started with `suspend-background-work`.")                      \
     M(GAUGE, state_corrupt, "",                                                            \
-      "1 if this server's state database failed its checksum verification. The value "     \
-      "returns to 0 when a snapshot from another server has replaced the database.")       \
+      "1 if this server's state database failed its checksum verification. Returns to 0 "  \
+      "once a snapshot has replaced the database.")                                        \
     M(GAUGE, connections, "", "Open client connections.")                                  \
     M(COUNTER, connections_refused, "",                                                    \
       "Client connections rejected because of a connection limit.")                        \
     M(COUNTER, connections_evicted, "",                                                    \
-      "Number of unauthenticated connections that the server closed to make room for "     \
-      "other clients.")                                                                    \
+      "Unauthenticated connections closed to make room for other clients.")                \
     M(COUNTER, user_limit_hits, "limit",                                                   \
-      "Number of times that a user reached a per-user limit. The label names the limit's " \
-      "configuration key.")                                                                \
+      "How often users reached the per-user limit whose key is in the label.")             \
     M(COUNTER, keys_refused, "",                                                           \
-      "Number of clients that were rejected for an unknown, revoked or expired key.")      \
+      "Clients rejected for an unknown, revoked or expired key.")                          \
     M(COUNTER, connections_ended, "",                                                      \
-      "Number of connections that the server closed because the client sent invalid "      \
-      "input, did not finish a message, or did not read its responses.")                   \
+      "Connections closed because the client sent invalid input, did not finish a "        \
+      "message, or did not read its responses.")                                           \
     M(COUNTER, client_received_bytes, "", "Bytes received from clients.")                  \
     M(COUNTER, client_sent_bytes, "", "Bytes sent to clients.")                            \
     M(GAUGE, client_unread_bytes, "", "Buffered output that clients have not read yet.")   \
@@ -107,55 +94,38 @@
       "Time from the arrival of a request to its response. The `class` label is `read`, "  \
       "`write`, `call` or `session`.")                                                     \
     M(GAUGE, requests_pending, "", "Requests on this server that have no response yet.")   \
-    M(GAUGE, sessions, "",                                                                 \
-      "Number of open sessions. Only the leader reports this metric.")                     \
+    M(GAUGE, sessions, "", "Number of open sessions. Leader only.")                        \
     M(COUNTER, sessions_expired, "",                                                       \
-      "Number of sessions that this server has expired as the leader.")                    \
-    M(GAUGE, watches, "", "Number of watches that clients have set on this server.")       \
+      "Sessions that this server has expired as the leader.")                              \
+    M(GAUGE, watches, "", "Watches on this server.")                                       \
     M(GAUGE, mirror_leases, "",                                                            \
-      "Number of mirror leases that this server's clients hold, including expired leases " \
-      "not yet released. A mirror is a client's local copy of a subtree. The lease "       \
-      "guarantees that the copy is current.")                                              \
+      "Leases that the linearizable mirrors of this server's clients hold, including "     \
+      "expired ones not yet released.")                                                    \
     M(COUNTER, mirror_recalls, "",                                                         \
-      "Number of times that a write made this server, as the leader, revoke mirror "       \
-      "leases. A mirror is a client's local copy of a subtree. Its lease guarantees that " \
-      "the copy is current.")                                                              \
+      "How often a write made this leader recall mirror leases.")                          \
     M(COUNTER, mirror_recall_timeouts, "",                                                 \
-      "Number of times that a write was delayed until a mirror lease expired. A mirror "   \
-      "is "                                                                                \
-      "a client's local copy of a subtree. The delay occurs when a client or a server "    \
-      "does not respond to the leader's request to end the lease.")                        \
+      "How often a write waited for a mirror lease to expire, because a client or server " \
+      "did not answer the recall.")                                                        \
     M(GAUGE, nodes, "", "Number of nodes in the tree.")                                    \
     M(GAUGE, data_bytes, "", "Total size of all node data.")                               \
-    M(COUNTER, transactions, "",                                                           \
-      "Number of transactions since the cluster was created. The value equals the "        \
-      "current transaction ID (zxid).")                                                    \
-    M(GAUGE, quota_nodes, "path",                                                          \
-      "Number of nodes that count towards the quota on `path`.")                           \
-    M(GAUGE, quota_nodes_limit, "path",                                                    \
-      "Maximum number of nodes that the quota on `path` allows. The metric is absent if "  \
-      "the quota does not limit the number of nodes.")                                     \
+    M(COUNTER, transactions, "", "The current transaction ID (zxid).")                     \
+    M(GAUGE, quota_nodes, "path", "Nodes that count towards the quota on `path`.")         \
+    M(GAUGE, quota_nodes_limit, "path", "The quota's limit on nodes, if it has one.")      \
     M(GAUGE, quota_bytes, "path",                                                          \
       "Size of the data that counts towards the quota on `path`.")                         \
-    M(GAUGE, quota_bytes_limit, "path",                                                    \
-      "Maximum data size that the quota on `path` allows. The metric is absent if the "    \
-      "quota does not limit the size.")                                                    \
+    M(GAUGE, quota_bytes_limit, "path", "The quota's limit on data size, if it has one.")  \
     M(COUNTER, recipe_calls, "function",                                                   \
       "Recipe calls that this server has run as the leader.")                              \
-    M(COUNTER, recipe_errors, "function",                                                  \
-      "Number of times that this recipe function has failed.")                             \
+    M(COUNTER, recipe_errors, "function", "Failures of this recipe function.")             \
     M(COUNTER, recipe_run_seconds, "function", "Time spent running this recipe function.") \
     M(GAUGE, recipe_throttled, "function",                                                 \
-      "1 if this recipe function is throttled because too many of its calls exceeded "     \
-      "their execution budget.")                                                           \
+      "1 if this recipe function is throttled for exceeding its budget too often.")        \
     M(GAUGE, timers_failing, "",                                                           \
-      "Number of timers whose latest run failed. The value is always 0 on followers.")     \
+      "Number of timers whose latest run failed. Always 0 on followers.")                  \
     M(GAUGE, timer_failures, "function",                                                   \
-      "Number of times in a row that this recipe timer has failed. Only the leader "       \
-      "reports this metric. The metric covers at most 64 timers.")                         \
+      "Consecutive failures of this timer, for at most 64 timers. Leader only.")           \
     M(GAUGE, waiting_calls, "",                                                            \
-      "Number of recipe calls that are waiting, for example for a lock. Only the leader "  \
-      "reports this metric.")                                                              \
+      "Recipe calls that are waiting, for example for a lock. Leader only.")               \
     M(HISTOGRAM, lock_wait_seconds, "kind",                                                \
       "Time that calls waited for a grant at this leader, to the millisecond. The `kind` " \
       "is `lock`, `rwlock`, `semaphore`, `election`, `queue` or `other`.")                 \
@@ -164,47 +134,40 @@
     M(COUNTER, deadlocks, "", "Calls that this server has failed with `deadlock`.")        \
     M(GAUGE, possible_deadlocks, "",                                                       \
       "Cycles of sessions that wait for each other's locks, in which no call is failed. "  \
-      "`tidelock locks` shows them. Only the leader counts them.")                         \
+      "`tidelock locks` shows them. Always 0 on followers.")                               \
     M(GAUGE, clock_offset_seconds, "",                                                     \
-      "Offset of this machine's clock from the other servers' clocks. A positive value "   \
-      "means that this machine's clock is ahead.")                                         \
+      "How far this machine's clock is ahead of the other servers' clocks. Negative if "   \
+      "it is behind.")                                                                     \
     M(GAUGE, has_backup, "", "1 if a scheduled backup has ever succeeded.")                \
     M(GAUGE, backup_time_seconds, "",                                                      \
-      "Time of the latest scheduled backup as a Unix timestamp. The metric is absent if "  \
-      "no scheduled backup has succeeded.")                                                \
+      "Time of the latest scheduled backup as a Unix timestamp. Absent if none has "       \
+      "succeeded.")                                                                        \
     M(GAUGE, backup_bytes, "", "Size of the latest scheduled backup.")                     \
     M(GAUGE, backup_period_seconds, "",                                                    \
-      "Time between scheduled backups, from `backup save --every`. The metric is absent "  \
-      "if that time is unknown.")                                                          \
+      "Time between scheduled backups, from `backup save --every`. Absent if unknown.")    \
     M(GAUGE, backup_failures, "",                                                          \
       "Scheduled backups that have failed since the latest successful one.")               \
     M(GAUGE, reboot_unsafe, "",                                                            \
       "1 if a reboot would not bring back the server and its backups as they run now. "    \
       "`tidelock doctor` names the cause.")                                                \
     M(GAUGE, archive_delay_seconds, "",                                                    \
-      "Age of the oldest change that is not archived yet. The metric is absent if no "     \
-      "archive is configured.")                                                            \
+      "Age of the oldest change that is not archived yet. Absent without an archive.")     \
     M(GAUGE, archive_failing, "",                                                          \
-      "1 if this server cannot write to its archive. The metric is absent if no archive "  \
-      "is configured.")                                                                    \
+      "1 if this server cannot write to its archive. Absent without an archive.")          \
     M(GAUGE, archive_gap, "",                                                              \
       "1 if the archive lacks a change that was made since the latest scheduled backup. "  \
-      "A "                                                                                 \
-      "point-in-time restore cannot go past the missing change.")                          \
+      "No restore can cross the gap.")                                                     \
     M(GAUGE, node_history_bytes, "", "Disk space that this server's node history takes.")  \
     M(GAUGE, node_history_failing, "",                                                     \
       "1 if this server cannot write its node history, which then has a gap.")             \
     M(GAUGE, permissions_unenforced, "",                                                   \
-      "1 if users or permission rules exist, but this server does not enforce them. To "   \
-      "enforce them, set `access = closed`.")                                              \
+      "1 if users or permission rules exist, but this server does not enforce them. Set "  \
+      "`access = closed`.")                                                                \
     M(GAUGE, tls_cert_expiry_timestamp_seconds, "",                                        \
-      "Expiry time of the server's certificate or the CA certificate, whichever is "       \
-      "earlier, as a Unix timestamp. The metric is absent if neither certificate "         \
-      "expires.")                                                                          \
+      "Unix time at which the server's certificate or its CA expires, whichever is "       \
+      "first. Absent if neither expires.")                                                 \
     M(GAUGE, tls_days, "",                                                                 \
-      "Days until the server's certificate or the CA certificate expires, whichever "      \
-      "comes "                                                                             \
-      "first. The metric is absent if neither certificate expires.")                       \
+      "Days until the server's certificate or its CA expires. Absent if neither expires.") \
     M(GAUGE, format_version_max, "",                                                       \
       "Newest data format version (format level) that this server supports.")              \
     M(GAUGE, format_version, "",                                                           \

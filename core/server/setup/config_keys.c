@@ -31,18 +31,18 @@ static const struct config_key keys[] = {
       "Run a single server for development, with defaults for all required keys. "
       "Default: no",
       AT(dev) },
-    { "id", CONFIG_NUMBER, "This server's member ID. The ID must be listed in `members`.",
+    { "id", CONFIG_NUMBER, "This server's member ID, as listed in `members`.",
       AT(id), .min = 1, .max = NODES_MAX },
     { "data", CONFIG_PARSED,
-      "Directory in which the server stores its transaction log and its state database. "
-      "This setting is required unless `dev` is set.", .set = config_set_data,
+      "Directory for the transaction log and the state database. Required unless `dev` "
+      "is set.", .set = config_set_data,
       .expected = "a directory", .explain = config_explain_data },
     { "cluster", CONFIG_PARSED,
-      "Name of the cluster. The name must be the same on all servers. Default: tidelock",
+      "Name of the cluster, the same on all servers. Default: tidelock",
       .set = config_set_cluster, .expected = "a name of at most 64 printable characters" },
     { "members", CONFIG_PARSED,
-      "The servers that form a new cluster. Each entry gives a server's ID and its "
-      "address for server-to-server connections. Default: this server only",
+      "The servers that form a new cluster, each with its ID and its address for other "
+      "servers. Default: this server only",
       .set = config_members_parse,
       .expected = "\"1=host:port,2=host:port,...\", with no repeated ID or address",
       .explain = config_explain_members },
@@ -51,23 +51,20 @@ static const struct config_key keys[] = {
       .expected = "host:port, [v6]:port or unix:/path. For both a port and a socket, write "
                   "host:port,unix:/path" },
     { "client-mode", CONFIG_PARSED,
-      "File permissions of the Unix socket for clients. A client needs write permission "
-      "on the socket to connect. Default: 660",
+      "File permissions of the clients' Unix socket. Connecting needs write permission. "
+      "Default: 660",
       .set = config_set_client_mode, .expected = "an octal file mode, such as 660" },
     { "admin", CONFIG_PARSED,
-      "HTTP address for health probes, metrics and the admin page. With `tls`, the same "
-      "address also serves HTTPS. If you omit this setting, the server uses the default "
-      "address. The server runs without an admin port if the default port is taken, or "
-      "if `members` lists another server at a loopback address. An address beyond "
-      "loopback requires `tls` or `access = open`. Default: 127.0.0.1:7402",
+      "HTTP address for health probes, metrics and the admin page. With `tls`, it also "
+      "serves HTTPS. If it is not set, there is no admin port when the default port is "
+      "taken, or when `members` lists another server at a loopback address. An address "
+      "beyond loopback requires `tls` or `access = open`. Default: 127.0.0.1:7402",
       .set = config_set_admin,
       .expected = "host:port, [v6]:port, unix:/path or off. For both a port and a socket, "
                   "write host:port,unix:/path" },
     { "admin-ui", CONFIG_PARSED,
-      "Which clients may open the admin page. `loopback` allows only clients on this "
-      "machine. `all` allows every client that can reach the admin port. If `access` is "
-      "`closed`, users must also sign in with the key from their access file. Default: "
-      "loopback",
+      "Whether only this machine may open the admin page, or all that reach the admin "
+      "port. With `access = closed`, users must also sign in. Default: loopback",
       .set = config_set_admin_inside, .expected = "loopback or all" },
     { "admin-data", CONFIG_SWITCH, "Let the admin page show the contents of nodes, in "
                                    "addition to their names and sizes. Default: no",
@@ -77,9 +74,8 @@ static const struct config_key keys[] = {
       "Default: disabled",
       .set = config_set_zookeeper, .expected = "host:port or [v6]:port" },
     { "zookeeper-sasl-users", CONFIG_PARSED,
-      "JAAS file that lists the users who may log in to the ZooKeeper port with SASL "
-      "DIGEST-MD5. The users are read from the file's `Server` section. Changes to the "
-      "file apply without a restart. Default: disabled",
+      "JAAS file whose `Server` section lists the SASL DIGEST-MD5 users of the ZooKeeper "
+      "port. Changes apply without a restart. Default: disabled",
       .set = config_set_sasl_users, .expected = "the path of a JAAS file",
       .explain = config_explain_path },
     { "zookeeper-sasl-superuser", CONFIG_PARSED,
@@ -96,9 +92,8 @@ static const struct config_key keys[] = {
       "Default: 60000",
       AT(zookeeper_container_delay_ms), .min = 1, .max = CONFIG_CONTAINER_DELAY_MS },
     { "zookeeper-read-only", CONFIG_SWITCH,
-      "Keep serving reads to ZooKeeper clients while this server cannot reach a quorum. "
-      "These reads may return stale data. Only clients that have enabled ZooKeeper's "
-      "read-only mode are served. Default: no",
+      "Without a quorum, serve possibly stale reads to ZooKeeper clients that allow "
+      "read-only mode, like ZooKeeper's readonlymode.enabled. Default: no",
       AT(zookeeper_read_only) },
     { "zookeeper-session-min-ms", CONFIG_NUMBER,
       "Shortest session timeout that a ZooKeeper client gets, like ZooKeeper's "
@@ -128,38 +123,37 @@ static const struct config_key keys[] = {
       "if set, otherwise this server's address in `members`",
       .set = config_set_advertise_peer, .expected = "host:port or [v6]:port" },
     { "join", CONFIG_PARSED,
-      "Makes this server join an existing cluster on its first start. List the addresses "
-      "at which that cluster's servers accept clients. Once this server is a member, "
-      "the setting is ignored.",
+      "Join an existing cluster on the first start. Ignored once this server is a "
+      "member.",
       .set = config_set_join,
       .expected = "the client addresses of running servers, as \"host:port,...\"" },
     { "bootstrap", CONFIG_PARSED,
       "What a server does when its data directory is empty. `new`: create a cluster from "
-      "the servers in `members`. `auto`: first look for an existing cluster among those "
-      "servers and join it; create a cluster only if none is found. With `auto`, you may omit `id` if the host name ends in a hyphen and a "
-      "number. The ID is then that number plus 1, so the host tidelock-0 gets ID 1. "
-      "Default: new",
+      "the servers in `members`. `auto`: join their cluster if they have one, and "
+      "otherwise create it. With `auto`, you may omit `id` if the host name ends in a "
+      "hyphen and a number. The ID is then that number plus 1, so the host tidelock-0 "
+      "gets ID 1. Default: new",
       .set = config_set_bootstrap, .expected = "new or auto" },
     { "learner", CONFIG_SWITCH,
       "Join the cluster as a learner, which replicates the data but does not vote. "
-      "Requires the `join` setting. Default: no",
+      "Requires `join`. Default: no",
       AT(learner) },
     { "rejoin", CONFIG_SWITCH,
       "Join the cluster again as a new member. The server moves its old data into a "
-      "subdirectory of the data directory, but keeps it in place while the cluster has no "
-      "quorum. Requires the `join` setting. Default: no",
+      "subdirectory of the data directory, but keeps it in place while the cluster has "
+      "no quorum. Requires `join`. Default: no",
       AT(rejoin) },
     { "force-new-cluster", CONFIG_SWITCH,
       "Serve although another cluster with this name may exist. Use it for one start, when "
       "the server's log asks for it, and then remove it. Default: no",
       AT(force_new_cluster) },
     { "tree-nodes-max", CONFIG_NUMBER,
-      "Maximum number of nodes in the tree; 0 means no limit. Set the same value on all "
-      "servers, because the current leader's value applies. Default: 50000000",
+      "Maximum number of nodes in the tree; 0 means no limit. The leader's value "
+      "applies, so set it on all servers. Default: 50000000",
       AT(tree_nodes_max), .max = UINT64_C(1) << 40 },
     { "tree-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of all node data; 0 means no limit. Set the same value on all "
-      "servers, because the current leader's value applies. Default: 16 GiB",
+      "Maximum total size of all node data; 0 means no limit. The leader's value "
+      "applies, so set it on all servers. Default: 16 GiB",
       AT(tree_bytes_max), .max = UINT64_C(1) << 50 },
     { "user-connections-max", CONFIG_NUMBER,
       "Maximum number of connections per user on this server. The value 0 means no "
@@ -228,9 +222,8 @@ static const struct config_key keys[] = {
       "Size of each file of the transaction log (the Paxos log). Default: 64 MiB",
       AT(log_segment_bytes), .min = 64u << 10, .max = 1u << 30 },
     { "log-keep-bytes", CONFIG_NUMBER,
-      "How many bytes of past changes to keep in the transaction log. Lagging servers "
-      "need these changes to catch up. Reconnecting clients need them to resume their "
-      "watches. Default: 128 MiB",
+      "Size of the past changes that the log keeps, from which lagging servers catch up "
+      "and watches resume. Default: 128 MiB",
       AT(log_keep_bytes), .min = 64u << 10, .max = UINT64_C(1) << 40 },
     { "history-bytes-max", CONFIG_NUMBER,
       "Size limit of the node history, which also never takes more than an eighth of the free "
@@ -244,24 +237,23 @@ static const struct config_key keys[] = {
       "Size of the in-memory cache of compiled recipes. Default: 256 MiB",
       AT(recipe_cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
     { "archive", CONFIG_PARSED,
-      "Directory to which the server copies all committed changes every minute. "
-      "Together with a backup, the archive allows point-in-time recovery. Default: "
-      "disabled",
+      "Directory to which the server copies its log every minute, for point-in-time "
+      "recovery. Default: disabled",
       .set = config_set_archive, .expected = "a directory", .explain = config_explain_path },
     { "archive-bytes-max", CONFIG_NUMBER,
       "Size limit of the archive. The server deletes the oldest archive files at this limit, "
       "and whenever their disk runs short of space. Default: half of the archive's file system",
       AT(archive_bytes_max), .min = 1u << 20, .max = UINT64_C(1) << 50 },
     { "scrub-interval", CONFIG_NUMBER,
-      "Number of hours between scrubs. A scrub reads the server's entire state database "
-      "and verifies its checksum. The value 0 disables scrubbing. Default: 24",
+      "Hours between scrubs, which verify the checksum of the whole state database; 0 "
+      "disables them. Default: 24",
       AT(audit_hours), .max = AUDIT_HOURS_MAX },
     { "heartbeat-ms", CONFIG_NUMBER,
       "Interval between the leader's heartbeats. Default: 50", AT(heartbeat_ms), .min = 10,
       .max = 10000 },
     { "election-min-ms", CONFIG_NUMBER,
-      "Minimum time without a heartbeat before a server starts an election. The value "
-      "must be at least three times `heartbeat-ms`. Default: 150",
+      "Minimum time without a heartbeat before a server starts an election. At least "
+      "three times `heartbeat-ms`. Default: 150",
       AT(election_min_ms), .min = 30, .max = 60000 },
     { "election-max-ms", CONFIG_NUMBER,
       "Maximum time without a heartbeat before a server starts an election. Each "
@@ -269,22 +261,18 @@ static const struct config_key keys[] = {
       "Default: 300",
       AT(election_max_ms), .min = 30, .max = 60000 },
     { "lease-ms", CONFIG_NUMBER,
-      "How long the leader may serve linearizable (strong) reads on its own after a "
-      "quorum has confirmed its leadership. This period is called a lease. The value 0 "
-      "disables leases. The value must be less than `election-min-ms`. Leases rely on "
-      "clocks: if any server's clock stops or drifts, reads may return stale data. "
-      "Default: 0",
+      "How long the leader may serve linearizable reads on its own after a quorum has "
+      "confirmed it; 0 disables this lease. Must be below `election-min-ms`. If a "
+      "server's clock stops or drifts, reads may be stale. Default: 0",
       AT(lease_ms), .max = LEASE_MS_MAX },
     { "zone", CONFIG_PARSED,
-      "Name of the availability zone or data center in which this server runs. If all "
-      "servers have the same zone, clients do not measure latencies to find the nearest "
-      "server. Default: none",
+      "This server's availability zone or data center. If all servers have the same "
+      "zone, clients do not look for the nearest. Default: none",
       .set = config_set_zone, .expected = "a name of at most 63 characters (letters, digits, "
                                    "dots, hyphens and underscores)" },
     { "lead-priority", CONFIG_NUMBER,
-      "How strongly the cluster prefers this server as its leader, from 0 to 1000. A "
-      "voting server with a higher priority than the leader takes over after it has been "
-      "up to date for 10 seconds. Default: 0",
+      "A voter with a higher priority than the leader takes over after it has been up to "
+      "date for 10 seconds. Default: 0",
       AT(placement.lead_priority), .max = LEAD_PRIORITY_MAX },
     { "tls", CONFIG_PARSED,
       "Enables TLS. List the PEM files that contain this server's private key, its "
@@ -294,23 +282,21 @@ static const struct config_key keys[] = {
       .expected = "one or more full paths of PEM files, separated by commas",
       .explain = config_explain_path },
     { "tls-peers", CONFIG_PARSED,
-      "Names that identify the cluster's servers when you use your own CA. A certificate "
-      "from that CA counts as a server's certificate if it contains one of these names. "
-      "Each name is a DNS name (such as `*.tidelock.svc`), an IP address or a URI. "
-      "Requires the `tls` setting.",
+      "With your own CA: the DNS names (such as `*.tidelock.svc`), IP addresses or URIs "
+      "that mark a certificate as a server's. Requires `tls`.",
       .set = config_set_tls_peers, .expected = "names separated by commas" },
     { "access", CONFIG_PARSED,
       "Whether the server enforces permissions. `open`: allow every request. `closed`: "
-      "require TLS and enforce permissions. `permissive`: allow every request, but "
-      "record those that `closed` would deny. In permissive mode, TLS is optional for "
-      "clients. Default: closed if `tls` is set. Without `tls`, the server is open, and "
-      "listens beyond loopback only if you set `open`",
+      "require TLS and enforce permissions. `permissive`: allow every request, with or "
+      "without TLS, but record those that `closed` would deny. Default: closed if `tls` "
+      "is set. Without `tls`, the server is open, and listens beyond loopback only if "
+      "you set `open`",
       .set = config_set_access, .expected = "open, permissive or closed" },
     { "audit", CONFIG_PARSED,
       "Which events go into the audit log. `admin`: logins, denied requests and "
-      "administrative actions. `writes`: those events, plus every write. On a server "
-      "without access control (`access = open`), only writes can be recorded. The log is "
-      "in the `audit` subdirectory of the data directory. Default: admin",
+      "administrative actions. `writes`: those events, plus every write. With `access = "
+      "open`, only writes can be recorded. The log is in the data directory, under "
+      "`audit`. Default: admin",
       .set = config_set_audit, .expected = "admin or writes" },
     { "suspend-background-work", CONFIG_SWITCH,
       "For repairs: while this server leads, no session or node expires, and no timer or "
