@@ -5,7 +5,7 @@ local function taker(t, kind)
 end
 
 local function release(t, call)
-  t:call(call:value().release, call:value())
+  t:call(call:value().release_with, call:value())
 end
 
 test("readers share, a writer waits for all of them", function(t)
