@@ -78,7 +78,7 @@ enum method_needs {
 
 /* clang-format off */
 #define METHODS(M) \
-    M(HELLO, "hello", NOTHING, V(proto, u), V(cluster, s) V(members, b) V(key, s), \
+    M(HELLO, "hello", NOTHING, V(proto, u), V(cluster, s) V(members, b) V(key, s) V(packed_stat, b), \
       "{proto, version, cluster, node, leader, members: [{id, client, zone}], features: [name], level, zone, lead_priority, zone_count, ready, ...}", \
       "Performs the handshake with a server. `hello` must be the first request on a " \
       "connection. Unlike other methods, it ignores unknown options.\n\n" \
@@ -87,6 +87,8 @@ enum method_needs {
       "- If the option `cluster` is given, it must match the cluster's name.\n" \
       "- If the option `members` is true, the server notifies the client when the cluster " \
       "membership changes.\n" \
+      "- If the option `packed_stat` is true, the field `stat` of each result is an array " \
+      "of the values, in the documented order, which is cheaper to decode than the map.\n" \
       "- The option `key` authenticates a user. The server accepts a key only over TLS or a " \
       "Unix socket. If the key is wrong, the server responds with `bad_key` after one second " \
       "and closes the connection.\n\n" \

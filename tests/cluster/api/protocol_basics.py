@@ -81,6 +81,25 @@ def a_client_with_default_settings_reads_every_answer() -> None:
 
 
 @rule
+def a_result_has_a_packed_stat_only_if_hello_asks_for_it() -> None:
+    with Plain() as named, Plain() as packed:
+        named.result("hello")
+        packed.result("hello", {"packed_stat": True})
+
+        def stat() -> dict[str, Any]:
+            return dict(named.result("stat", "/packed")["stat"])
+
+        for request in (["create", "/packed", b"a", {"ttl_ms": 600000}], ["set", "/packed", b"bc"],
+                        ["touch", "/packed"], ["get", "/packed"], ["stat", "/packed"],
+                        ["children", "/packed"], ["watch", "/packed", 1]):
+            same(packed.result(*request)["stat"], list(stat().values()), request[0])
+        same(packed.result("watch", "/missing", 2)["stat"], None, "a missing node")
+        same(packed.result("tree", "/packed")["nodes"][0]["stat"], stat(), "tree")
+        same(packed.result("multi", [["stat", "/packed"]])["results"][0]["stat"], stat(), "multi")
+        named.result("delete", "/packed")
+
+
+@rule
 def changes_of_the_members_are_told_in_the_form_of_hello() -> None:
     with Plain() as c:
         c.result("hello", {"members": True})

@@ -9,20 +9,30 @@
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/users.h"
 
-void answer_put_stat(struct buf *out, const struct stat_view *s)
+static inline void put_stat(struct buf *out, const struct stat_view *s, bool packed)
 {
-    enum { FIXMAP = 0x80, FIELDS = 1 + STAT_FIELDS_COUNT };
+    enum { FIXMAP = 0x80, FIXARRAY = 0x90, FIELDS = 1 + STAT_FIELDS_COUNT };
     uint8_t *at = cursor_begin(out, FIELDS, FIELDS * PACKED_NAME_BYTES_MAX);
 
-    static_assert(STAT_FIELDS_COUNT < 16, "a fixmap holds the fields");
+    static_assert(STAT_FIELDS_COUNT < 16, "a fixmap or a fixarray holds the fields");
     at = packer_name(at, "stat");
-    *at++ = FIXMAP | STAT_FIELDS_COUNT;
+    *at++ = (packed ? FIXARRAY : FIXMAP) | STAT_FIELDS_COUNT;
 #define F(member, name)                                                                    \
-    at = packer_name(at, name);                                                            \
+    if (!packed) at = packer_name(at, name);                                               \
     at = _Generic(s->member, uint64_t : packer_uint, default : packer_int)(at, s->member);
     STAT_FIELDS(F)
 #undef F
     cursor_end(out, at);
+}
+
+void answer_put_stat(struct buf *out, const struct stat_view *s)
+{
+    put_stat(out, s, false);
+}
+
+void answer_put_result_stat(struct buf *out, const struct job *j, const struct stat_view *s)
+{
+    put_stat(out, s, msgpack_conn_of(j->conn)->wants_packed_stat);
 }
 
 void answer_put_age(struct buf *out, const struct job *j)
@@ -182,7 +192,7 @@ static void answer_node(struct buf *out, const struct job *j, const struct resul
         pack_str(out, part->path);
     }
     put_uint(out, "zxid", r->zxid);
-    if (stat) answer_put_stat(out, &part->stat);
+    if (stat) answer_put_result_stat(out, j, &part->stat);
 }
 
 static void answer_subtree(struct buf *out, const struct job *j, const struct result *r)

@@ -20,9 +20,13 @@ void answer_result(struct buf *out, struct job *j, const struct result *r);
 /* Serves a read from the applied state: client_protocol.read. */
 int answer_read(struct buf *out, struct job *j);
 
-/* Helpers for the answers*.c files. answer_put_stat() appends a stat field. answer_put_age()
- * appends the maximum staleness of a local read. */
+/* Helpers for the answers*.c files. answer_put_stat() appends the field `stat` of an entry in a
+ * list, which is always a map. answer_put_result_stat() appends that of the result itself, which
+ * is an array if the connection asked for `packed_stat`. answer_put_age() appends the maximum
+ * staleness of a local read. */
 void answer_put_stat(struct buf *out, const struct stat_view *s);
+void answer_put_result_stat(struct buf *out, const struct job *j,
+                            const struct stat_view *s);
 void answer_put_age(struct buf *out, const struct job *j);
 
 /* Sends ERR_TOO_LARGE for a listing that would have to skip too many unreadable nodes (see

@@ -66,7 +66,7 @@ static void answer_get(struct buf *out, const struct job *j, const struct node *
         pack_cstr(out, "data");
         pack_bin(out, n->data);
     }
-    answer_put_stat(out, &stat);
+    answer_put_result_stat(out, j, &stat);
     put_uint(out, "zxid", zxid);
 }
 
@@ -150,7 +150,7 @@ static int answer_children(struct buf *out, struct job *j, struct listing_page *
     pack_array(out, page.count);
     buf_put_bytes_raw(out, buf_bytes(page.names));
     put_bool(out, "more", page.more);
-    answer_put_stat(out, &stat);
+    answer_put_result_stat(out, j, &stat);
     put_uint(out, "zxid", listing->zxid);
     return 0;
 }
@@ -224,7 +224,7 @@ static void answer_watch(struct buf *out, const struct job *j, struct kv_view *v
     pack_map(out, 2);
     if (node_read(view, args.path, &n) && !conn_acl_hides(j->conn, args.path, &n)) {
         const struct stat_view stat = node_stat(&n);
-        answer_put_stat(out, &stat);
+        answer_put_result_stat(out, j, &stat);
     } else {
         pack_cstr(out, "stat");
         pack_nil(out);

@@ -12,6 +12,7 @@ struct msgpack_conn {
     struct rpc_scan scan;
     bool oversized; /* the first message in the input is too large (oversized.h) */
     bool wants_members;
+    bool wants_packed_stat;
     bool lacks_lineage; /* `hello` could not name the cluster yet */
     uint8_t proto;      /* the protocol version, after the handshake */
 };

@@ -158,6 +158,7 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
     }
     msgpack_conn_of(c)->proto = (uint8_t) wanted;
     msgpack_conn_of(c)->wants_members = values->HELLO.members.number != 0;
+    msgpack_conn_of(c)->wants_packed_stat = values->HELLO.packed_stat.number != 0;
     const struct format_version level = lineage_for(c, &r, msgpack_conn_of(c)->wants_members);
 
     rpc_response_begin(out, msgid);
