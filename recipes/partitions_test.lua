@@ -70,7 +70,7 @@ test("a partition is handed over only after its owner has released it", function
   local new <const> = acquire(bob, 1)
   t:advance(20000)
   t:ok(new:waits())
-  t:equal(ann.session:call(old.release, old), { released = true })
+  t:equal(ann.session:call(old.release_with, old), { released = true })
   t:ok(new:value().token > old.token)
   t:equal(t:query("partitions.state", { path = "/p" }).value, { count = 2, workers = 2, owned = 1 })
 end)
@@ -97,7 +97,7 @@ test("a partition is granted only to its worker, and a waiter that has lost it b
   local stale <const> = acquire(bob, 1)
   bob.session:call(bob.grant.release_with, bob.grant)
   local new <const> = acquire(join(t, 2), 1)
-  ann.session:call(old.release, old)
+  ann.session:call(old.release_with, old)
   t:equal({ stale:error().details.code, new:value().partition }, { "not_member", 1 })
 end)
 

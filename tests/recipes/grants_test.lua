@@ -92,8 +92,8 @@ test("whatever is taken can be given back, by its own path, the whole's, or as i
         local back <const> = form(asked, answer)
         local first <const>, second <const> = giver:call(give_back, back), giver:call(give_back, back)
         t:equal({ first[member], second[member] }, { true, false }, give_back)
-        if give_back == answer.release then t:equal({ first.released, second.released }, { true, false }) end
-        t:ok(give_back == answer.release or give_back == "queue.done", take)
+        if give_back == answer.release_with then t:equal({ first.released, second.released }, { true, false }) end
+        t:ok(give_back == answer.release_with or give_back == "queue.done", take)
         client:close()
         t:call("wipe.all", "/o")
       end
