@@ -7,12 +7,6 @@
 #include "core/resolver/deployment/deployments.h"
 #include "core/resolver/zookeeper_writes.h"
 
-static inline void set_time(struct resolver *r, struct resolver_time time)
-{
-    r->now_ms = time.now_ms;
-    r->wall_ms = time.wall_ms;
-}
-
 /* resolver.c */
 uint64_t who_asks(const struct resolver *r, const struct request *q);
 

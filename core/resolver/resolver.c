@@ -414,11 +414,6 @@ int resolver_try(struct resolver *r, const struct resolver_request *request,
     return submit(r, request, time, true);
 }
 
-bool resolver_apply_is_slow(const struct resolver *r)
-{
-    return r->slow_zxid > r->machine->zxid;
-}
-
 void resolver_refuse(struct resolver *r, const struct resolver_request *request,
                      struct resolver_time time, int code)
 {
@@ -429,59 +424,10 @@ void resolver_refuse(struct resolver *r, const struct resolver_request *request,
     txn_refuse(r, &a, code, (struct bytes){ 0 }, -1);
 }
 
-bool resolver_has_batch(const struct resolver *r)
-{
-    return r->txns_count > 0;
-}
-
-uint32_t resolver_answers(const struct resolver *r)
-{
-    return r->answers_count;
-}
-
 void resolver_stalled(struct resolver *r, uint64_t lost_ms)
 {
     expiry_stalled(r->sessions->expiry, lost_ms);
     r->clock_from_ms += lost_ms;
-}
-
-static struct blob *batch_new(struct resolver *r, uint64_t zxid_first)
-{
-    const struct batch b = { .level = r->level.number,
-                             .zxid_first = zxid_first,
-                             .time_ms = r->time_ms,
-                             .clock_ms = r->clock_ms,
-                             .digest_slot = machine_slot(r->machine),
-                             .digest = r->machine->applied->digest };
-
-    r->clock_told_ms = r->clock_ms;
-    buf_clear(&r->header);
-    batch_begin(&r->header, &b);
-    buf_put_uint(&r->header, r->txns_count);
-    return blob_join(buf_bytes(&r->header), buf_bytes(&r->txns));
-}
-
-struct blob *resolver_take(struct resolver *r, uint32_t *origins)
-{
-    if (r->txns_count == 0) return NULL;
-    struct blob *batch = batch_new(r, r->zxid_first);
-
-    *origins = r->origins;
-    buf_clear(&r->txns);
-    r->txns_count = r->answers_count = 0;
-    r->origins = 0;
-    r->batch_cost = 0;
-    return batch;
-}
-
-struct blob *resolver_take_opening(struct resolver *r, struct resolver_time time)
-{
-    CHECK(r->started);
-    CHECK(r->txns_count == 0);
-    set_time(r, time);
-    batch_times_set(r);
-    CHECK(r->txns.len == 0);
-    return batch_new(r, r->zxid + 1);
 }
 
 void resolver_applied(struct resolver *r, uint64_t zxid)

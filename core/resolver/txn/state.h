@@ -171,6 +171,12 @@ struct resolver {
     uint64_t slow_zxid;  /* see resolver_apply_is_slow() */
 };
 
+static inline void set_time(struct resolver *r, struct resolver_time time)
+{
+    r->now_ms = time.now_ms;
+    r->wall_ms = time.wall_ms;
+}
+
 /* The current transaction needs a prefetch, has yielded or waits for a recall: nothing of it is
  * committed, and it is tried again. */
 static inline bool is_put_off(const struct resolver *r)
