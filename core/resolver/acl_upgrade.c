@@ -1,7 +1,10 @@
 #include "core/resolver/acl_upgrade.h"
 
+#include <stdlib.h>
+
 #include "core/base/check.h"
 #include "core/resolver/inside.h"
+#include "core/tree/legacy_acls.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_acl.h"
 
@@ -10,6 +13,24 @@
 enum { STEP_NODES = 500, STEP_BYTES_AIM = 256 << 10 };
 
 static const struct asker nobody = { 0 };
+
+enum acl_upgrade_phase { ACL_UPGRADE_IDLE = 0, ACL_UPGRADE_VISITING, ACL_UPGRADE_DELETING };
+
+struct acl_upgrade {
+    enum acl_upgrade_phase phase;
+    struct buf cursor; /* the key of the last node visited, or the last record's name */
+    struct legacy_acls records; /* unless the phase is idle */
+};
+
+struct acl_upgrade *acl_upgrade_new(void)
+{
+    return mem_zalloc(sizeof(struct acl_upgrade));
+}
+
+void acl_upgrade_free(struct acl_upgrade *u)
+{
+    free(u);
+}
 
 void acl_upgrade_clear(struct acl_upgrade *u)
 {

@@ -10,17 +10,10 @@
 #ifndef CORE_RESOLVER_ACL_UPGRADE_H
 #define CORE_RESOLVER_ACL_UPGRADE_H
 
-#include "core/tree/legacy_acls.h"
-
 struct resolver;
 
-enum acl_upgrade_phase { ACL_UPGRADE_IDLE = 0, ACL_UPGRADE_VISITING, ACL_UPGRADE_DELETING };
-
-struct acl_upgrade {
-    enum acl_upgrade_phase phase;
-    struct buf cursor; /* the key of the last node visited, or the last record's name */
-    struct legacy_acls records; /* unless the phase is idle */
-};
+struct acl_upgrade *acl_upgrade_new(void);
+void acl_upgrade_free(struct acl_upgrade *u); /* after acl_upgrade_clear() */
 
 /* Call in the transaction that raises the cluster to LEVEL_SERVED. */
 void acl_upgrade_begin(struct resolver *r);

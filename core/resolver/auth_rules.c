@@ -10,6 +10,34 @@
 #include "core/tree/path.h"
 #include "core/tree/tx_meter.h"
 
+/* Where the search for users who inherit from a deleted one has paused. */
+struct heir_search {
+    uint64_t request, access_zxid, paused_ms;
+    uint64_t steps;                  /* since a search last ended */
+    char after[ACCESS_NAME_MAX + 1]; /* empty: none has */
+};
+
+struct auth_rules {
+    struct heir_search heir_search;
+    struct buf path; /* work space */
+};
+
+struct auth_rules *auth_rules_new(void)
+{
+    return mem_zalloc(sizeof(struct auth_rules));
+}
+
+void auth_rules_clear(struct auth_rules *rules)
+{
+    rules->heir_search = (struct heir_search){ 0 };
+}
+
+void auth_rules_free(struct auth_rules *rules)
+{
+    buf_fini(&rules->path);
+    free(rules);
+}
+
 /* Returns the user whose rules are stored at this path, or null bytes. */
 static struct bytes user_of(struct bytes path)
 {
@@ -61,8 +89,8 @@ static bool text_of(struct resolver *r, struct bytes user, struct bytes *text)
 {
     struct node n;
 
-    path_join(&r->kept, BYTES_LIT(ACCESS_USERS), user);
-    if (!node_read(&r->tx.over.view, buf_bytes(&r->kept), &n)) return false;
+    path_join(&r->rules->path, BYTES_LIT(ACCESS_USERS), user);
+    if (!node_read(&r->tx.over.view, buf_bytes(&r->rules->path), &n)) return false;
     *text = n.data;
     return true;
 }
@@ -281,7 +309,7 @@ static void explain_heir(struct buf *why, struct bytes heir, struct bytes role)
 /* One search at a time keeps its position. False: another one is making progress. */
 static bool search_resume(struct resolver *r, uint64_t request, struct buf *name)
 {
-    const struct heir_search *s = &r->heir_search;
+    const struct heir_search *s = &r->rules->heir_search;
 
     if (s->access_zxid != r->tally.access_zxid || s->after[0] == '\0') return true;
     if (s->request != request) return r->now_ms >= s->paused_ms + HEIR_SEARCH_KEPT_MS;
@@ -292,12 +320,12 @@ static bool search_resume(struct resolver *r, uint64_t request, struct buf *name
 static void search_pause(struct resolver *r, uint64_t request, uint64_t steps,
                          struct bytes name)
 {
-    r->heir_search = (struct heir_search){ .request = request,
-                                           .access_zxid = r->tally.access_zxid,
-                                           .paused_ms = r->now_ms,
-                                           .steps = steps };
-    memcpy(r->heir_search.after, name.ptr, name.len);
-    r->io_budget.gave_way = true;
+    r->rules->heir_search = (struct heir_search){ .request = request,
+                                                  .access_zxid = r->tally.access_zxid,
+                                                  .paused_ms = r->now_ms,
+                                                  .steps = steps };
+    memcpy(r->rules->heir_search.after, name.ptr, name.len);
+    r->attempt.io_budget.gave_way = true;
 }
 
 /* Reads the rules of all users, in as many attempts as that takes. A change of any user restarts
@@ -306,22 +334,22 @@ static const struct deleted_user *find_inherited(struct resolver *r, uint64_t re
                                                  struct deleted_users deleted,
                                                  struct buf *why)
 {
-    const uint64_t steps = r->heir_search.steps;
+    const uint64_t steps = r->rules->heir_search.steps;
     const uint64_t bytes_max = HEIR_SEARCH_STEP_BYTES + steps * HEIR_SEARCH_STEP_BYTES / 64;
     const struct deleted_user *found = NULL;
     struct buf name = { 0 }, next = { 0 };
     struct bytes text;
     uint64_t bytes = 0;
 
-    if (r->trying && !search_resume(r, request, &name)) {
-        r->io_budget.gave_way = true;
+    if (r->attempt.is_active && !search_resume(r, request, &name)) {
+        r->attempt.io_budget.gave_way = true;
         return NULL;
     }
-    r->heir_search = (struct heir_search){ 0 };
+    r->rules->heir_search = (struct heir_search){ 0 };
     while (found == NULL && node_child_next(&r->tx.over.view, BYTES_LIT(ACCESS_USERS),
                                             buf_bytes(&name), KV_FORWARD, &next)) {
-        if (r->trying && bytes > 0 &&
-            (bytes >= bytes_max || io_budget_has_waited_long(&r->io_budget)) &&
+        if (r->attempt.is_active && bytes > 0 &&
+            (bytes >= bytes_max || io_budget_has_waited_long(&r->attempt.io_budget)) &&
             access_name_fits(buf_bytes(&name))) {
             search_pause(r, request, steps + 1, buf_bytes(&name));
             break;

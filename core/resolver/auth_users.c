@@ -172,8 +172,8 @@ static int remove_keys(struct resolver *r, struct bytes user)
 
         name = next;
         next = swap;
-        if (r->trying && io_budget_has_waited_long(&r->io_budget)) {
-            r->io_budget.gave_way = true;
+        if (r->attempt.is_active && io_budget_has_waited_long(&r->attempt.io_budget)) {
+            r->attempt.io_budget.gave_way = true;
             code = ERR_PENDING;
         } else if (principal_key_read(&r->tx.over.view, number, &key) &&
                    bytes_equal(key.user, user)) {
@@ -208,7 +208,7 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
         *code = ERR_IN_USE;
         return (const char *) r->out.message.ptr;
     }
-    *code = r->io_budget.gave_way ? ERR_PENDING : remove_keys(r, u->name);
+    *code = r->attempt.io_budget.gave_way ? ERR_PENDING : remove_keys(r, u->name);
     if (*code == 0) *code = tx_delete(&r->tx, user_path(&path, u->name), -1);
     buf_fini(&path);
     return *code == ERR_NO_NODE ? "there is no such user" : "";

@@ -40,6 +40,7 @@ int background_enter(struct resolver *r, struct guarded_work *w);
 int background_leave(struct resolver *r, const struct guarded_work *w);
 /* Forgets the items that are no longer due, for example because an operator has deleted them. */
 void background_tick(struct resolver *r);
+void background_clear(struct background *b); /* when the term ends */
 
 /* An operator has suspended all background work: struct quarantine.suspends_background. */
 bool resolver_is_suspended(const struct resolver *r);

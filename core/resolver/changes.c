@@ -40,7 +40,7 @@ void resolver_change(struct resolver *r, const struct resolver_request *request,
     int code = request_decode(request->request, &q);
 
     if (code == 0) a.by = who_asks(r, &q);
-    CHECK(r->txns_count == 0);
+    CHECK(r->batch.txns_count == 0);
     CHECK(r->zxid == r->machine->zxid);
     CHECK(roster_read(&r->pending.view, &roster) == 0);
     r->now_ms = time.now_ms;
@@ -66,7 +66,7 @@ void resolver_change(struct resolver *r, const struct resolver_request *request,
         *change = after;
     }
     answer(r, &a, &roster, id);
-    CHECK(r->txns_count == 1);
+    CHECK(r->batch.txns_count == 1);
 }
 
 void resolver_found(struct resolver *r, const struct roster *founders,
@@ -75,7 +75,7 @@ void resolver_found(struct resolver *r, const struct roster *founders,
     static const struct asker nobody = { 0 };
     struct roster roster;
 
-    CHECK(r->txns_count == 0);
+    CHECK(r->batch.txns_count == 0);
     CHECK(roster_read(&r->pending.view, &roster) == 0 && (roster.number == 0) == (founders != NULL));
     r->now_ms = time.now_ms;
     r->wall_ms = time.wall_ms;

@@ -1,5 +1,7 @@
 #include "core/resolver/expiring.h"
 
+#include <stdlib.h>
+
 #include "core/base/check.h"
 #include "core/kv/pause.h"
 #include "core/resolver/inside.h"
@@ -13,11 +15,14 @@ enum expiry_step { EXPIRY_DONE, EXPIRY_MORE, EXPIRY_PUT_OFF };
 
 static void expire_next(struct resolver *r, struct work_item *w);
 
-void expiring_init(struct expiring *e, uint64_t seed)
+struct expiring *expiring_new(uint64_t seed, uint32_t container_delay_ms)
 {
-    *e = (struct expiring){ 0 };
+    struct expiring *e = mem_zalloc(sizeof *e);
+
+    e->container_delay_ms = container_delay_ms;
     for (int i = 0; i < EXPIRY_QUEUES; i++) work_init(&e->work[i], expire_next);
     kv_overlay_init(&e->locks, NULL, seed);
+    return e;
 }
 
 static void rewind_queues(struct expiring *e)
@@ -37,16 +42,17 @@ void expiring_clear(struct expiring *e)
     e->retry_ms = 0;
 }
 
-void expiring_fini(struct expiring *e)
+void expiring_free(struct expiring *e)
 {
     expiring_clear(e);
     kv_overlay_fini(&e->locks);
+    free(e);
 }
 
 void expiring_resume(struct resolver *r)
 {
-    rewind_queues(&r->expiring);
-    buf_clear(&r->expiring.hastened);
+    rewind_queues(r->expiring);
+    buf_clear(&r->expiring->hastened);
     expiring_poll(r);
 }
 
@@ -71,7 +77,7 @@ static uint64_t lock_add(struct resolver *r, struct bytes path)
 
     if (!node_find(&r->pending.view, path, &n) || n.expires == 0) return 0;
     node_expiry_key(&key, n.expires, path);
-    kv_put(&r->expiring.locks, buf_bytes(&key), BYTES_LIT(""), 0);
+    kv_put(&r->expiring->locks, buf_bytes(&key), BYTES_LIT(""), 0);
     buf_fini(&key);
     return n.expires;
 }
@@ -79,7 +85,7 @@ static uint64_t lock_add(struct resolver *r, struct bytes path)
 /* Replaces a hint, whose node may have been renewed or deleted since. True: it was still right. */
 static bool lock_refresh(struct resolver *r, const struct buf *key)
 {
-    kv_delete(&r->expiring.locks, buf_bytes(key), 0);
+    kv_delete(&r->expiring->locks, buf_bytes(key), 0);
     return lock_add(r, node_expiry_key_path(buf_bytes(key))) == deadline_of(key);
 }
 
@@ -91,8 +97,8 @@ static void lock_note(struct resolver *r, struct bytes path)
     struct kv_change oldest;
 
     if (lock_add(r, path) == 0) return;
-    for (int i = 0; i < 2 && r->expiring.locks.count > 1; i++) {
-        CHECK(kv_overlay_step(&r->expiring.locks, &(const struct list *){ NULL }, &oldest));
+    for (int i = 0; i < 2 && r->expiring->locks.count > 1; i++) {
+        CHECK(kv_overlay_step(&r->expiring->locks, &(const struct list *){ NULL }, &oldest));
         buf_clear(&key);
         buf_put_bytes_raw(&key, oldest.key);
         (void) lock_refresh(r, &key);
@@ -152,14 +158,14 @@ static enum expiry_step node_try(struct resolver *r, const struct buf *key, stru
     int code = background_enter(r, &work);
     bool awaits_recall = false;
 
-    try_begin(r, r->expiring.tries[queue]);
+    try_begin(r, r->expiring->tries[queue]);
     if (code == 0) {
         awaits_recall = !node_expire(r, work.path);
         code = background_leave(r, &work);
     }
     if (code != 0 || awaits_recall) key_set(skipped, key);
-    if (code != 0 && r->expiring.retry_ms == 0)
-        r->expiring.retry_ms = r->now_ms + BACKGROUND_RETRY_MS;
+    if (code != 0 && r->expiring->retry_ms == 0)
+        r->expiring->retry_ms = r->now_ms + BACKGROUND_RETRY_MS;
     return try_end(r) ? EXPIRY_PUT_OFF : EXPIRY_MORE;
 }
 
@@ -167,11 +173,11 @@ static enum expiry_step node_try(struct resolver *r, const struct buf *key, stru
 
 static enum expiry_step step_locks(struct resolver *r, struct buf *key)
 {
-    struct buf *skipped = &r->expiring.skipped[EXPIRY_LOCKS];
+    struct buf *skipped = &r->expiring->skipped[EXPIRY_LOCKS];
 
-    if (r->expiring.locks.count == 0) return EXPIRY_DONE;
+    if (r->expiring->locks.count == 0) return EXPIRY_DONE;
     key_set(key, skipped);
-    if (!kv_next(&r->expiring.locks.view, BYTES_LIT("t"), key) || deadline_of(key) > r->clock_ms)
+    if (!kv_next(&r->expiring->locks.view, BYTES_LIT("t"), key) || deadline_of(key) > r->clock.ms)
         return EXPIRY_DONE;
     return lock_refresh(r, key) ? node_try(r, key, skipped, EXPIRY_LOCKS) : EXPIRY_MORE;
 }
@@ -188,14 +194,14 @@ static enum kv_step seek_after(struct resolver *r, const struct buf *after, stru
 
 static enum expiry_step step_oldest(struct resolver *r, struct buf *key)
 {
-    struct buf *skipped = &r->expiring.skipped[EXPIRY_ALL];
+    struct buf *skipped = &r->expiring->skipped[EXPIRY_ALL];
 
-    if (r->tally.expires_first > r->clock_ms) return EXPIRY_DONE;
+    if (r->tally.expires_first > r->clock.ms) return EXPIRY_DONE;
     const enum kv_step step = seek_after(r, skipped, key);
     const uint64_t expires = step == KV_NONE ? UINT64_MAX : deadline_of(key);
 
     if (skipped->len == 0) r->tally.expires_first = expires;
-    if (expires > r->clock_ms) return EXPIRY_DONE;
+    if (expires > r->clock.ms) return EXPIRY_DONE;
     return step == KV_PAUSED ? EXPIRY_PUT_OFF : node_try(r, key, skipped, EXPIRY_ALL);
 }
 
@@ -203,10 +209,11 @@ static enum expiry_step step_oldest(struct resolver *r, struct buf *key)
  * leader can shorten it. A container that this passes over expires after the full period. */
 static enum expiry_step step_containers(struct resolver *r, struct buf *key)
 {
-    if (r->container_delay_ms == 0 || r->container_delay_ms >= CONTAINER_GRACE_MS)
-        return EXPIRY_DONE;
-    const uint64_t horizon_ms = r->clock_ms + CONTAINER_GRACE_MS - r->container_delay_ms;
-    struct buf *at = &r->expiring.hastened;
+    const uint32_t delay_ms = r->expiring->container_delay_ms;
+
+    if (delay_ms == 0 || delay_ms >= CONTAINER_GRACE_MS) return EXPIRY_DONE;
+    const uint64_t horizon_ms = r->clock.ms + CONTAINER_GRACE_MS - delay_ms;
+    struct buf *at = &r->expiring->hastened;
     struct node n;
 
     if (r->tally.expires_first > horizon_ms || seek_after(r, at, key) != KV_FOUND ||
@@ -227,11 +234,11 @@ enum { TELL_MS_MIN = 1000, TELL_SHARE = 8 };
  * there is none, so idle servers stay idle. */
 static void tell_time(struct resolver *r)
 {
-    const uint64_t expires = r->tally.expires_first, told = r->clock_told_ms;
+    const uint64_t expires = r->tally.expires_first, told = r->clock.told_ms;
     uint64_t pause = expires > told ? (expires - told) / TELL_SHARE : 0;
 
     if (pause < TELL_MS_MIN) pause = TELL_MS_MIN;
-    if (expires == UINT64_MAX || r->txns_count > 0 || r->clock_ms < told + pause) return;
+    if (expires == UINT64_MAX || r->batch.txns_count > 0 || r->clock.ms < told + pause) return;
     txn_begin(r, 0, 0);
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
 }
@@ -247,12 +254,12 @@ static enum expiry_step step_all(struct resolver *r, struct buf *key)
 
 static void expire_next(struct resolver *r, struct work_item *w)
 {
-    struct expiring *e = &r->expiring;
+    struct expiring *e = r->expiring;
     const enum expiry_queue queue = w == &e->work[EXPIRY_LOCKS] ? EXPIRY_LOCKS : EXPIRY_ALL;
     struct buf key = { 0 };
 
     if (resolver_is_suspended(r)) return;
-    if (r->txns_count == 0) batch_times_set(r);
+    if (r->batch.txns_count == 0) batch_times_set(r);
     const enum expiry_step step = queue == EXPIRY_LOCKS ? step_locks(r, &key) : step_all(r, &key);
 
     buf_fini(&key);
@@ -263,7 +270,7 @@ static void expire_next(struct resolver *r, struct work_item *w)
 
 void expiring_poll(struct resolver *r)
 {
-    struct expiring *e = &r->expiring;
+    struct expiring *e = r->expiring;
 
     if (r->tally.expires_first == UINT64_MAX) return;
     if (e->retry_ms != 0 && r->now_ms >= e->retry_ms) {

@@ -25,11 +25,12 @@ struct expiring {
     struct buf skipped[EXPIRY_QUEUES]; /* the last key that each queue has skipped */
     struct buf hastened; /* the last key that was checked for `container_delay_ms` */
     uint64_t retry_ms;   /* when to go back to the nodes that failed; 0: none did */
+    uint32_t container_delay_ms; /* as in struct resolver_config */
 };
 
-void expiring_init(struct expiring *e, uint64_t seed);
+struct expiring *expiring_new(uint64_t seed, uint32_t container_delay_ms);
 void expiring_clear(struct expiring *e); /* when the term ends */
-void expiring_fini(struct expiring *e);
+void expiring_free(struct expiring *e);
 
 void expiring_poll(struct resolver *r); /* in each tick */
 

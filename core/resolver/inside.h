@@ -19,6 +19,9 @@ bool guards_pass(struct resolver *r, const struct asker *a, const struct request
 int reserved_write_check(struct resolver *r, const struct want *w);
 
 /* auth_rules.c */
+struct auth_rules *auth_rules_new(void);
+void auth_rules_clear(struct auth_rules *rules);
+void auth_rules_free(struct auth_rules *rules);
 /* What the wants of one request have done to users so far. It begins as zero. */
 struct rules_request {
     uint64_t lookup_work; /* spent on the names of functions, in the units of tx->work */
@@ -31,7 +34,7 @@ int rules_stored_check(struct resolver *r, const struct want *w, struct rules_re
  * one that the request has deleted. `*index` is then the want that deleted it. */
 int rules_deleted_check(struct resolver *r, const struct request *q, uint32_t *index);
 /* Whether another user has the rule `like USER`. If so, it appends an explanation to `why`.
- * Both functions may instead give way (r->io_budget), and then find nothing. */
+ * Both functions may instead give way (r->attempt.io_budget), and then find nothing. */
 bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why);
 /* Before the want is resolved: what it replaces. */
 int rules_keep(struct resolver *r, const struct want *w);

@@ -241,14 +241,14 @@ static void run(struct resolver *r, const struct query *query)
         txn_ask(r, &asker, query->recipe);
         call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
     }
-    r->own_ops = r->tx.ops.len;
+    r->calls->own_ops = r->tx.ops.len;
     r->fuel += r->out.fuel;
     if (txn_allowed(r) != 0 || r->out.outcome == SCRIPT_ERROR) return;
     own = r->out;
-    r->out = r->spare;
-    r->spare = own;
+    r->out = r->calls->spare;
+    r->calls->spare = own;
     if (events_run(r, &asker) != 0) return;
-    r->spare = r->out;
+    r->calls->spare = r->out;
     r->out = own;
     tx_finish(&r->tx);
 }
@@ -264,7 +264,7 @@ static void take_visible_ops(struct resolver *r, struct explained *out, size_t a
         const size_t from = at;
         const struct op op = event_op_at(&r->tx.ops, &at);
 
-        if (from >= r->own_ops) viewer.args = (struct bytes){ 0 };
+        if (from >= r->calls->own_ops) viewer.args = (struct bytes){ 0 };
         if (viewer_sees_text(&viewer, op.path))
             buf_put(&out->ops, r->tx.ops.ptr + from, at - from);
     }

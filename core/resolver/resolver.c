@@ -51,83 +51,22 @@ static const struct resolver_hooks hooks = { .committed = on_committed,
                                              .wait_abandoned = locks_note_abandoned,
                                              .waiting_calls = waiting_calls };
 
-static void subjects_new(struct resolver *r)
-{
-    r->hooks = &hooks;
-    r->mirrors = mem_zalloc(sizeof *r->mirrors);
-    r->triggers = triggers_new();
-    r->calls = calls_new();
-    r->locks = locks_new();
-    r->sessions = sessions_new();
-    r->deployments = mem_zalloc(sizeof *r->deployments);
-    leads_init(&r->deployments->leads);
-    r->deployments->totals_max = RECIPE_TOTALS_MAX;
-    r->acl_upgrade = mem_zalloc(sizeof *r->acl_upgrade);
-    r->zookeeper = mem_zalloc(sizeof *r->zookeeper);
-}
-
-static void subjects_free(struct resolver *r)
-{
-    free(r->mirrors);
-    triggers_free(r->triggers);
-    calls_free(r->calls);
-    locks_free(r->locks);
-    sessions_free(r->sessions);
-    free(r->deployments);
-    free(r->acl_upgrade);
-    buf_fini(&r->zookeeper->starts);
-    free(r->zookeeper);
-}
-
-static bool is_late(const void *context)
-{
-    const struct resolver *r = context;
-
-    return quarantine_is_past(r->quarantine, DEADLINE_OF_RUNS);
-}
-
-static uint64_t estimated_clock(void *ctx)
-{
-    const struct resolver *r = ctx;
-
-    return r->now_ms * 1000 + resolver_estimated_us(r);
-}
-
-static void own_scheduler_reset(struct resolver *r)
-{
-    if (!r->owns_scheduler) return;
-    scheduler_free(r->scheduler);
-    r->scheduler = scheduler_new(&(struct scheduler_config){ .ctx = r, .now_us = estimated_clock });
-}
-
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m)
 {
     struct resolver *r = mem_zalloc(sizeof *r);
 
-    r->scripts = config->scripts;
-    r->seed = config->seed;
-    r->limits = config->limits;
-    r->container_delay_ms = config->container_delay_ms;
-    r->unflushed_bytes_max = config->unflushed_bytes_max == 0 ? SIZE_MAX : config->unflushed_bytes_max;
-    r->machine = m;
-    r->scheduler = config->scheduler;
-    r->owns_scheduler = config->scheduler == NULL;
-    own_scheduler_reset(r);
-    work_lists_init(&r->work_lists);
-    expiring_init(&r->expiring, r->seed);
-    r->quarantine = config->quarantine;
-    kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
-    tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
-    permissions_init(&r->permissions, &r->pending.view, config->access);
-    r->permissions.denials = config->denials;
-    r->shares = config->shares;
-    r->tx.permissions = &r->permissions;
-    r->tx.is_late = is_late;
-    r->tx.late_context = r;
-    user_ledger_init(&r->usage, sizeof(struct leader_user));
-    user_ledger_init(&r->foreign_usage, sizeof(struct leader_user));
-    subtree_prefetches_init(&r->prefetches, &r->pending.view);
-    subjects_new(r);
+    shared_state_init(r, config, m);
+    r->hooks = &hooks;
+    r->mirrors = recalls_new();
+    r->triggers = triggers_new();
+    r->expiring = expiring_new(r->seed, config->container_delay_ms);
+    r->calls = calls_new();
+    r->locks = locks_new();
+    r->sessions = sessions_new();
+    r->deployments = deployments_new();
+    r->rules = auth_rules_new();
+    r->zookeeper = zookeeper_write_new();
+    r->acl_upgrade = acl_upgrade_new();
     return r;
 }
 
@@ -147,48 +86,24 @@ void resolver_free(struct resolver *r)
     if (r == NULL) return;
     r->shares = NULL; /* their owner may have been freed first */
     resolver_stop(r);
-    tx_fini(&r->tx);
-    permissions_fini(&r->permissions);
-    kv_overlay_fini(&r->pending);
-    subjects_free(r);
-    buf_fini(&r->txns);
-    buf_fini(&r->header);
-    buf_fini(&r->out.value);
-    buf_fini(&r->out.message);
-    buf_fini(&r->out.paths);
-    buf_fini(&r->spare.value);
-    buf_fini(&r->spare.message);
-    buf_fini(&r->spare.paths);
-    buf_fini(&r->result);
-    buf_fini(&r->parts);
-    buf_fini(&r->created);
-    buf_fini(&r->message);
-    buf_fini(&r->kept);
-    buf_fini(&r->kept_source);
-    buf_fini(&r->withheld.detail);
-    buf_fini(&r->withheld.value);
-    expiring_fini(&r->expiring);
-    if (r->owns_scheduler) scheduler_free(r->scheduler);
+    recalls_free(r->mirrors);
+    triggers_free(r->triggers);
+    expiring_free(r->expiring);
+    calls_free(r->calls);
+    locks_free(r->locks);
+    sessions_free(r->sessions);
+    deployments_free(r->deployments);
+    auth_rules_free(r->rules);
+    zookeeper_write_free(r->zookeeper);
+    acl_upgrade_free(r->acl_upgrade);
+    shared_state_fini(r);
     free(r);
 }
 
 void resolver_start(struct resolver *r, uint64_t now_ms)
 {
     CHECK(!r->started);
-    r->started = true;
-    /* K5 holds only while this server leads: a follower's changes do not pass through it. */
-    kv_overlay_remember(&r->pending);
-    r->pending.indexes_quotas = true;
-    r->now_ms = now_ms;
-    r->zxid = r->zxid_inherited = r->machine->zxid;
-    r->time_ms = r->machine->time_ms;
-    r->clock_ms = service_clock_ms(&r->machine->clock, r->machine->clock_ms);
-    r->clock_told_ms = r->machine->clock_ms;
-    r->clock_from_ms = now_ms;
-    r->clock_base_ms = r->clock_ms;
-    r->level = r->machine->level;
-    r->tally = r->machine->tally;
-    r->tally.expires_first = 0;
+    shared_state_start(r, now_ms);
     renewals_start(r);
     bindings_load_begin(r);
     (void) bindings_load_some(r);
@@ -203,30 +118,13 @@ void resolver_stop(struct resolver *r)
     leases_clear(r);
     cleanup_retries_stop(r);
     recalls_stop(r);
-    expiring_clear(&r->expiring);
-    r->background.count = 0;
-    CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
-    CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
-    subtree_prefetches_clear(&r->prefetches);
-    permissions_forget(&r->permissions);
+    expiring_clear(r->expiring);
+    calls_check_empty(r->calls); /* V4 */
     acl_upgrade_clear(r->acl_upgrade);
-    tx_reset(&r->tx);
+    auth_rules_clear(r->rules);
     bindings_clear(r);
     deployments_clear(r);
-    work_lists_clear(r);
-    own_scheduler_reset(r);
-    user_ledger_clear(&r->usage);
-    user_ledger_clear(&r->foreign_usage);
-    kv_overlay_clear(&r->pending);
-    kv_overlay_stop_remembering(&r->pending);
-    buf_clear(&r->txns);
-    r->txns_count = r->answers_count = 0;
-    r->origins = 0;
-    r->unapplied = (struct backlog){ 0 };
-    r->heir_search = (struct heir_search){ 0 };
-    r->batch_cost = r->slow_zxid = 0;
-    r->reserve_bytes = r->calls_visited = 0;
-    r->started = r->gave_way = false;
+    shared_state_clear(r);
 }
 
 void resolver_check(struct resolver *r)
@@ -241,7 +139,7 @@ bool resolver_started(const struct resolver *r)
 
 bool resolver_room(const struct resolver *r)
 {
-    return r->txns.len < BATCH_BYTES_AIM && bindings_are_loaded(r);
+    return r->batch.txns.len < BATCH_BYTES_AIM && bindings_are_loaded(r);
 }
 
 static void resolve_write(struct resolver *r, const struct asker *a, const struct request *q)
@@ -380,7 +278,7 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     CHECK(r->started);
     CHECK(resolver_room(r));
     CHECK(request->origin >= 1 && request->origin <= NODES_MAX);
-    r->step_user = NULL;
+    r->stage.step_user = NULL;
     if (code != 0) return code;
     set_time(r, time);
     a.session = q.session;
@@ -391,7 +289,7 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     recalls_note_busy(r);
     if (patient) try_begin(r, request->tries);
     code = request_resolve(r, &a, &q, request->request);
-    const bool awaits_recall = r->awaits_recall;
+    const bool awaits_recall = r->attempt.awaits_recall;
 
     if (patient && try_end(r)) code = ERR_PENDING;
     recalls_after_turn(r, (struct writer_id){ .origin = a.origin, .number = a.tag },
@@ -427,11 +325,11 @@ void resolver_refuse(struct resolver *r, const struct resolver_request *request,
 void resolver_stalled(struct resolver *r, uint64_t lost_ms)
 {
     expiry_stalled(r->sessions->expiry, lost_ms);
-    r->clock_from_ms += lost_ms;
+    r->clock.from_ms += lost_ms;
 }
 
 void resolver_applied(struct resolver *r, uint64_t zxid)
 {
     kv_overlay_forget(&r->pending, zxid);
-    backlog_finish(&r->unapplied, zxid);
+    backlog_finish(&r->gate.unapplied, zxid);
 }

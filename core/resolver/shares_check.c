@@ -50,7 +50,7 @@ void shares_check(struct resolver *r)
     if (!r->started) return;
     user_ledger_init(&fresh, sizeof(struct user_usage));
     recount(r, &fresh);
-    LIST_EACH(at, &r->usage.all)
+    LIST_EACH(at, &r->ledgers.usage.all)
     {
         const struct user_usage *u = CONTAINER_OF(at, struct user_usage, member);
         const uint64_t *counted = user_ledger_entry(&fresh, usage_name(u))->used;

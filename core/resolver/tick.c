@@ -9,9 +9,9 @@ void resolver_poll(struct resolver *r, struct resolver_time time)
 {
     if (!r->started || !bindings_are_loaded(r)) return;
     set_time(r, time);
-    if (r->txns_count == 0) batch_times_set(r);
+    if (r->batch.txns_count == 0) batch_times_set(r);
     background_tick(r);
-    work_resume(r, &r->work_lists.put_off);
+    work_resume(r, &r->stage.put_off);
     renewals_poll(r);
     calls_poll(r);
     locks_poll(r);
@@ -27,7 +27,7 @@ void resolver_poll(struct resolver *r, struct resolver_time time)
 void resolver_turn(struct resolver *r)
 {
     r->turn++;
-    r->calls_visited = 0;
+    deployments_note_turn(r->deployments);
     (void) bindings_load_some(r);
     recalls_note_turn(r);
     write_gate_update(r);
@@ -38,19 +38,19 @@ static bool may_step(void *ctx)
 {
     const struct resolver *r = ctx;
 
-    return resolver_room(r) && !r->is_interrupted;
+    return resolver_room(r) && !r->stage.is_interrupted;
 }
 
 void resolver_interrupt(struct resolver *r)
 {
-    r->is_interrupted = true;
+    r->stage.is_interrupted = true;
 }
 
 void resolver_run(struct resolver *r, struct resolver_time time, bool holds_background)
 {
     set_time(r, time);
-    r->holds_background = holds_background;
-    r->is_interrupted = false;
+    r->stage.holds_background = holds_background;
+    r->stage.is_interrupted = false;
     scheduler_run(r->scheduler, STAGE_LEADER, may_step, r);
 }
 
@@ -69,7 +69,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
 
 struct user_usage *resolver_step_user(const struct resolver *r)
 {
-    return r->step_user;
+    return r->stage.step_user;
 }
 
 bool resolver_is_loading(const struct resolver *r)
@@ -86,23 +86,23 @@ bool resolver_prefetch_subtree(struct resolver *r)
 {
     r->prefetches.now_ms = r->now_ms;
     const bool again =
-        subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->gave_way;
+        subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->attempt.retry_is_due;
 
-    r->gave_way = false;
-    if (again) work_resume(r, &r->work_lists.put_off);
+    r->attempt.retry_is_due = false;
+    if (again) work_resume(r, &r->stage.put_off);
     return again;
 }
 
 bool resolver_prefetch_subtrees(const struct resolver *r)
 {
-    return r->prefetches.open > 0 || r->gave_way;
+    return r->prefetches.open > 0 || r->attempt.retry_is_due;
 }
 
 static bool is_behind(const struct resolver *r)
 {
     return r->started &&
            (scheduler_state(r->scheduler, STAGE_LEADER) != STAGE_IDLE ||
-            !list_empty(&r->work_lists.put_off) || !list_empty(&r->work_lists.recalling) ||
+            !list_empty(&r->stage.put_off) || !list_empty(&r->stage.recalling) ||
             !r->sessions->renewals.loaded || r->sessions->renewals.to_mark.len > 0 ||
             timers_are_due_soon(r) || r->mirrors->recalling != 0);
 }

@@ -144,7 +144,7 @@ uint64_t wait_probe_idle_ms(const struct resolver *r)
     if (r->triggers->retry_ms != 0)
         idle_ms = sooner(idle_ms, r->triggers->retry_ms, r->now_ms);
     if (r->tally.expires_first != UINT64_MAX)
-        idle_ms = sooner(idle_ms, r->tally.expires_first, r->clock_ms);
+        idle_ms = sooner(idle_ms, r->tally.expires_first, r->clock.ms);
     return idle_ms;
 }
 
@@ -173,8 +173,8 @@ static bool has_only_waiting_calls(const struct resolver *r)
 
 bool wait_probe_save(struct resolver *r, struct buf *out)
 {
-    const struct saved_counters counters = { r->tally.expires_first, r->clock_told_ms,
-                                             r->runs, r->wall_ms, r->time_ms };
+    const struct saved_counters counters = { r->tally.expires_first, r->clock.told_ms,
+                                             r->runs, r->wall_ms, r->batch.time_ms };
 
     if (!has_only_waiting_calls(r)) return false;
     buf_clear(out);
@@ -205,10 +205,10 @@ void wait_probe_restore(struct resolver *r, struct bytes saved)
 
     memcpy(&counters, saved.ptr, sizeof counters);
     r->tally.expires_first = counters.expires_first;
-    r->clock_told_ms = counters.clock_told_ms;
+    r->clock.told_ms = counters.clock_told_ms;
     r->runs = counters.runs;
     r->wall_ms = counters.wall_ms;
-    r->time_ms = counters.time_ms;
+    r->batch.time_ms = counters.time_ms;
     while (reader_left(&calls) > 0) {
         struct parked_call copy;
 

@@ -410,7 +410,8 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
     }
     uint32_t index;
 
-    if (!rules.deletes || rules_deleted_check(r, q, &index) == 0) return !r->io_budget.gave_way;
+    if (!rules.deletes || rules_deleted_check(r, q, &index) == 0)
+        return !r->attempt.io_budget.gave_way;
     txn_refuse(r, a, ERR_IN_USE, buf_bytes(&r->out.message), index);
     return false;
 }
@@ -423,7 +424,7 @@ static void refuse_by_script(struct resolver *r, const struct asker *a)
         return;
     }
     txn_refuse(r, a, r->out.code, buf_bytes(&r->out.message),
-               zookeeper_want_at(r->zookeeper, r->triggering_op));
+               zookeeper_want_at(r->zookeeper, r->triggers->triggering_op));
 }
 
 /* A ZooKeeper client sees only the code, and would take these for the outcome of its own operation. */
@@ -447,7 +448,8 @@ static uint32_t smaller_step(const struct resolver *r, int code, size_t own_byte
     const uint32_t nodes = r->tx.partly_max;
 
     if (nodes <= 1 || !is_too_much) return 0;
-    const uint64_t done = r->triggering_op < own_bytes ? nodes * r->triggering_op / own_bytes : nodes;
+    const size_t triggering_op = r->triggers->triggering_op;
+    const uint64_t done = triggering_op < own_bytes ? nodes * triggering_op / own_bytes : nodes;
 
     return done < 2 ? 1 : (uint32_t) (done / 2);
 }
@@ -464,7 +466,7 @@ static void write_try(struct resolver *r, const struct asker *a, const struct re
     txn_ask(r, a, (struct bytes){ 0 });
     if (!wants_resolve(r, a, q, &result.parts_count)) return;
     if (!deployment_finish(r, a, q)) return;
-    r->triggering_op = 0;
+    r->triggers->triggering_op = 0;
     const size_t own_bytes = r->tx.ops.len;
     int code = txn_allowed(r);
     if (code == 0) code = bindings_admit(r);

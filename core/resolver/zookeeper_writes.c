@@ -1,5 +1,7 @@
 #include "core/resolver/zookeeper_writes.h"
 
+#include <stdlib.h>
+
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "core/resolver/txn/bookkeeping.h"
@@ -9,6 +11,17 @@
 
 /* The ACL checks of one request may take about 90 ms. */
 enum { FUEL_OF_ACL_STEP = 3, ACL_FUEL_MAX = 90000 * FUEL_OF_A_US };
+
+struct zookeeper_write *zookeeper_write_new(void)
+{
+    return mem_zalloc(sizeof(struct zookeeper_write));
+}
+
+void zookeeper_write_free(struct zookeeper_write *z)
+{
+    buf_fini(&z->starts);
+    free(z);
+}
 
 void zookeeper_write_begin(struct zookeeper_write *z, const struct request *q)
 {

@@ -20,6 +20,9 @@ struct zookeeper_write {
     struct buf starts; /* for each want so far, the size_t offset of its ops */
 };
 
+struct zookeeper_write *zookeeper_write_new(void);
+void zookeeper_write_free(struct zookeeper_write *z);
+
 /* Call before the first want of every write and call. */
 void zookeeper_write_begin(struct zookeeper_write *z, const struct request *q);
 

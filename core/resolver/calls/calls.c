@@ -39,8 +39,8 @@ static void wake_by_others(struct resolver *r)
 {
     const struct buf *ops = &r->tx.ops;
 
-    if (ops->len == r->own_ops) return;
-    watches_wake(r, bytes_of(ops->ptr + r->own_ops, ops->len - r->own_ops));
+    if (ops->len == r->calls->own_ops) return;
+    watches_wake(r, bytes_of(ops->ptr + r->calls->own_ops, ops->len - r->calls->own_ops));
 }
 
 /* A call that takes over the seq of a rejected request replaces that marker, so that the next
@@ -124,7 +124,7 @@ void call_run_script(struct resolver *r, const struct parked_call *c, const stru
     script_result_clear(&r->out);
     r->tx.by = c->asker.by; /* also for a built-in `cancel`, which has no txn_ask() */
     call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
-    r->own_ops = r->tx.ops.len;
+    r->calls->own_ops = r->tx.ops.len;
     r->fuel += r->out.fuel;
     r->runs++;
 }
@@ -176,12 +176,12 @@ bool call_passes(struct resolver *r, const struct parked_call *c, const struct r
     if (code != 0 && own.outcome != SCRIPT_ERROR) script_undone(r, q->recipe, q->function);
     if (code != 0 || own.outcome == SCRIPT_ERROR) return false;
     if (r->triggers->bindings_count == 0 || r->tx.ops.len + r->tx.judged.len == 0) return true;
-    r->out = r->spare;
+    r->out = r->calls->spare;
     r->tx.overdraft = overdraft_of_triggers(r);
     code = events_run(r, &c->asker);
     r->tx.overdraft = OVERDRAFT_NONE;
     if (code != 0) script_undone(r, q->recipe, q->function);
-    r->spare = code == 0 ? r->out : own;
+    r->calls->spare = code == 0 ? r->out : own;
     if (code == 0) r->out = own;
     return code == 0;
 }
@@ -193,7 +193,7 @@ static int call_hold(struct resolver *r, struct parked_call *c, const struct req
     if (!call_has_waited(c)) c->only_held = true;
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
     if (c->only_held) held_call_mark(r, &c->asker);
-    r->own_ops = r->tx.ops.len;
+    r->calls->own_ops = r->tx.ops.len;
     /* While it is held, nothing tells whether its recipe has a `cancel`. */
     return call_wait(r, c, !c->only_held && !call_is_built_in(r, q));
 }
@@ -222,7 +222,7 @@ static int call_wait_for_room(struct resolver *r, struct parked_call *c, size_t 
     txn_begin(r, c->asker.session, 0);
     script_result_clear(&r->out);
     r->out.within_ms = 1; /* the next tick */
-    r->own_ops = 0;
+    r->calls->own_ops = 0;
     return call_wait(r, c, false);
 }
 
@@ -272,8 +272,8 @@ static int fail_after_cleanup(struct resolver *r, struct parked_call *c, const s
 {
     const enum cleanup_outcome outcome = cleanup_failed_call(r, c, q);
 
-    if (outcome == CLEANUP_GAVE_WAY) r->io_budget.gave_way = true;
-    if (outcome == CLEANUP_AWAITS_RECALL) r->awaits_recall = true;
+    if (outcome == CLEANUP_GAVE_WAY) r->attempt.io_budget.gave_way = true;
+    if (outcome == CLEANUP_AWAITS_RECALL) r->attempt.awaits_recall = true;
     return outcome == CLEANUP_DONE ? 0 : ERR_PENDING;
 }
 
@@ -286,7 +286,7 @@ static int call_run(struct resolver *r, struct parked_call *c, const struct requ
     int code = 0;
 
     r->out.held = false;
-    r->withholds_error = has_waited; /* K1 of cleanups.h */
+    r->withheld.is_enabled = has_waited; /* K1 of cleanups.h */
     c->result_bytes = 0;
     if (quarantine_enter(r->quarantine, &work)) {
         code = run_once(r, c, q, &good);
@@ -294,7 +294,7 @@ static int call_run(struct resolver *r, struct parked_call *c, const struct requ
     } else {
         txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
     }
-    r->withholds_error = false;
+    r->withheld.is_enabled = false;
     if (code == 0 && !good && has_waited) return fail_after_cleanup(r, c, q);
     if (c->only_held && !r->out.held && !is_put_off(r) && c->result_bytes == 0) call_end_hold(r, c);
     return code;
@@ -312,7 +312,7 @@ int call_start(struct resolver *r, const struct asker *a, const struct request *
     }
     c = call_new(a, request);
     c->account = c->usage = principal_usage(r, a);
-    c->tries = r->trying ? r->io_budget.tries : 0;
+    c->tries = r->attempt.is_active ? r->attempt.io_budget.tries : 0;
     if (c->usage != NULL && !call_is_built_in(r, q)) c->account = call_account(r, c->usage, q->recipe);
     if (call_has_waited(c)) {
         c->only_held = held_call_is_marked(r, a);
@@ -361,7 +361,7 @@ static void run_again(struct resolver *r, struct parked_call *c)
     CHECK(request_decode(c->request, &q) == 0);
     try_begin(r, c->tries);
     const int code = call_run(r, c, &q);
-    const bool awaits_recall = r->awaits_recall;
+    const bool awaits_recall = r->attempt.awaits_recall;
     const bool put_off = try_end(r);
 
     recalls_after_turn(r, writer_of(c), put_off, awaits_recall);
@@ -398,11 +398,12 @@ void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
         txn_refuse(r, &unstored, ERR_NO_CALL, (struct bytes){ 0 }, -1);
         return;
     }
-    const enum cleanup_outcome outcome = cleanup_withdrawn_call(r, c, ERR_CANCELLED, r->trying);
+    const enum cleanup_outcome outcome =
+        cleanup_withdrawn_call(r, c, ERR_CANCELLED, r->attempt.is_active);
 
     /* In both cases the request stays pending, so a new leader receives it too. */
-    if (outcome == CLEANUP_GAVE_WAY) r->io_budget.gave_way = true;
-    if (outcome == CLEANUP_AWAITS_RECALL) r->awaits_recall = true;
+    if (outcome == CLEANUP_GAVE_WAY) r->attempt.io_budget.gave_way = true;
+    if (outcome == CLEANUP_AWAITS_RECALL) r->attempt.awaits_recall = true;
     if (outcome != CLEANUP_DONE) return;
     txn_begin(r, 0, 0);
     txn_answer(r, &unstored, &done);

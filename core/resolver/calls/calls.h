@@ -1,4 +1,13 @@
-/* calls.h -- what sessions have waiting at the leader: recipe calls, and requests held at a gap. */
+/* calls.h -- what sessions have waiting at the leader: recipe calls, and requests held at a gap.
+ *
+ * When a waiting call runs again, such as `lock.acquire` after a release:
+ * 1. txn_commit() passes the release's ops to watches_wake(), which finds the calls that wait for
+ *    those paths. No call runs within the commit.
+ * 2. call_ready() appends each, the oldest first, to its account's WORK_WOKEN_CALLS queue
+ *    (txn/work.h). Each limited user has an account, and all other clients share one.
+ * 3. In that account's next turn, the scheduler calls call_run_woken(), which runs the function from
+ *    its start. An account that had no work and has no debt goes before the busy ones, so the grant
+ *    is normally in the same batch as the release. */
 #ifndef CORE_RESOLVER_CALLS_CALLS_H
 #define CORE_RESOLVER_CALLS_CALLS_H
 
@@ -24,7 +33,7 @@ struct call_copy {
 };
 
 struct parked_call {
-    struct table_link link; /* of resolver.calls, while it waits */
+    struct table_link link; /* of calls.by_seq, while it waits */
     struct asker asker;
     size_t asker_len;      /* of that asker's copy of the request, as in struct call_copy */
     struct list copies;    /* of struct call_copy */
@@ -33,7 +42,7 @@ struct parked_call {
     uint64_t deadline_ms;  /* the caller's time limit; 0 = none */
     int64_t since_ms;      /* UTC: when this reign had it wait first */
     uint64_t again_ms;     /* it runs again then, whatever changes; 0 = it does not */
-    struct deadline due;   /* the earlier of the two, in resolver.deadlines */
+    struct deadline due;   /* the earlier of the two, in calls.deadlines */
     bool waits;            /* it is in its session's lane */
     bool recorded;         /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
@@ -105,11 +114,15 @@ struct calls {
     } by_origin[NODES_MAX + 1]; /* the waiting calls and their copies */
     size_t kept_bytes;          /* of waiting calls and held requests: account.h */
     uint64_t count, helds_count;
+    /* Of the current run. */
+    size_t own_ops; /* the bytes of tx.ops that it wrote; those of its triggers follow */
+    struct script_result spare; /* swapped with r->out while its triggers run */
 };
 
 /* lanes.c */
 struct calls *calls_new(void);
 void calls_free(struct calls *all); /* after lanes_clear() */
+void calls_check_empty(const struct calls *all);
 struct lane *lane_find(const struct resolver *r, uint64_t session);
 struct lane *lane_make(struct resolver *r, uint64_t session);
 void lane_release(struct resolver *r, struct lane *lane); /* frees it if it is empty */

@@ -42,10 +42,10 @@ static enum cancel_end run_cancel(struct resolver *r, const struct parked_call *
     if (!quarantine_enter(r->quarantine, &work)) return CANCEL_FAILED;
     if (!call_is_built_in(r, q)) txn_ask(r, &c->asker, q->recipe);
     call_run_script(r, c, q, NULL, true);
-    r->cancelling = true;
+    r->triggers->cannot_wait = true;
     const bool passes = call_passes(r, c, q);
 
-    r->cancelling = false;
+    r->triggers->cannot_wait = false;
     quarantine_leave(r->quarantine, &work);
     if (passes) return CANCEL_RAN;
     if (r->out.held) return defer_cancel(r, c, q);
@@ -76,7 +76,7 @@ static enum cancel_end txn_begin_cancel(struct resolver *r, const struct parked_
     if (budget.gave_way) end = CANCEL_GAVE_WAY;
     if (end == CANCEL_RAN && !cancel_fits(r, q)) end = CANCEL_FAILED;
     if (end >= CANCEL_FAILED) txn_begin(r, c->asker.session, 0);
-    r->gave_way |= budget.gave_way;
+    r->attempt.retry_is_due |= budget.gave_way;
     return end;
 }
 
@@ -115,7 +115,7 @@ static void commit_cleanup(struct resolver *r)
 enum cleanup_outcome cleanup_failed_call(struct resolver *r, struct parked_call *c,
                                          const struct request *q)
 {
-    const enum cleanup_outcome outcome = txn_begin_cleanup(r, c, q, r->trying);
+    const enum cleanup_outcome outcome = txn_begin_cleanup(r, c, q, r->attempt.is_active);
 
     if (outcome != CLEANUP_DONE) return outcome;
     commit_cleanup(r);
@@ -180,18 +180,18 @@ enum cleanup_outcome cleanup_recorded_call(struct resolver *r, struct bytes path
 void cleanup_deferred_call(struct resolver *r, const struct asker *a, struct bytes request)
 {
     struct request q;
-    const struct parked_call c = stored_call(r, a, request, r->io_budget.tries, &q);
+    const struct parked_call c = stored_call(r, a, request, r->attempt.io_budget.tries, &q);
 
     if (txn_begin_cleanup(r, &c, &q, true) == CLEANUP_GAVE_WAY)
-        r->io_budget.gave_way = true;
+        r->attempt.io_budget.gave_way = true;
 }
 
 bool cleanup_rerun_cancel(struct resolver *r, const struct asker *a, struct bytes request)
 {
     struct request q;
-    const struct parked_call c = stored_call(r, a, request, r->io_budget.tries, &q);
+    const struct parked_call c = stored_call(r, a, request, r->attempt.io_budget.tries, &q);
     const enum cancel_end end = txn_begin_cancel(r, &c, &q, true);
 
-    if (end == CANCEL_GAVE_WAY) r->io_budget.gave_way = true;
+    if (end == CANCEL_GAVE_WAY) r->attempt.io_budget.gave_way = true;
     return end != CANCEL_LACKS_ROOM;
 }

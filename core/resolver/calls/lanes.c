@@ -35,8 +35,15 @@ void calls_free(struct calls *all)
     table_fini(&all->by_seq);
     table_fini(&all->watch_paths);
     deadlines_fini(&all->deadlines);
+    script_result_fini(&all->spare);
     free(all->woken);
     free(all);
+}
+
+void calls_check_empty(const struct calls *all)
+{
+    CHECK(all->count == 0 && all->helds_count == 0 && all->kept_bytes == 0);
+    CHECK(all->watch_paths.count == 0 && all->deadlines.count == 0);
 }
 
 static struct held_request *held_of_lane(struct list *l)
@@ -190,7 +197,7 @@ static void held_run(struct resolver *r, struct work_item *w)
     recalls_note_busy(r);
     try_begin(r, h->tries++);
     code = r->hooks->resolve(r, &h->asker, &q, h->request);
-    const bool awaits_recall = r->awaits_recall, put_off = try_end(r);
+    const bool awaits_recall = r->attempt.awaits_recall, put_off = try_end(r);
 
     recalls_after_turn(r, (struct writer_id){ .origin = h->asker.origin, .number = h->asker.tag },
                        put_off, awaits_recall);

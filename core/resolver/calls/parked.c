@@ -131,7 +131,7 @@ void call_register(struct resolver *r, struct parked_call *c)
     CHECK(request_decode(c->request, &q) == 0);
     c->waits = true;
     c->order = ++r->calls->begun;
-    c->since_ms = r->time_ms;
+    c->since_ms = r->batch.time_ms;
     list_push(&lane->calls, &c->by_lane);
     table_add(&r->calls->by_seq, &c->link, hash_of(r, c->asker.session, c->asker.seq));
     lane->calls_count++;

@@ -4,6 +4,7 @@
 #include "core/base/hash.h"
 #include "core/resolver/calls/account.h"
 #include "core/resolver/calls/calls.h"
+#include "core/resolver/expiring.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"

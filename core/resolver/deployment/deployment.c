@@ -1,5 +1,7 @@
 #include "core/resolver/deployment/deployment.h"
 
+#include <stdlib.h>
+
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/resolver/deployment/dependents.h"
@@ -17,6 +19,20 @@ struct deployment {
     struct buf why, details;
 };
 
+struct deployments *deployments_new(void)
+{
+    struct deployments *d = mem_zalloc(sizeof *d);
+
+    d->totals_max = RECIPE_TOTALS_MAX;
+    leads_init(&d->leads);
+    return d;
+}
+
+void deployments_free(struct deployments *d)
+{
+    free(d);
+}
+
 void deployments_clear(struct resolver *r)
 {
     dependents_forget(r);
@@ -24,6 +40,8 @@ void deployments_clear(struct resolver *r)
     leads_fini(&r->deployments->leads);
     buf_fini(&r->deployments->examined);
     buf_fini(&r->deployments->abortable);
+    buf_fini(&r->deployments->path);
+    buf_fini(&r->deployments->source);
     *r->deployments = (struct deployments){ .totals_max = r->deployments->totals_max };
     leads_init(&r->deployments->leads);
 }

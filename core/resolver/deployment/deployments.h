@@ -25,11 +25,22 @@ struct deployments {
     struct {
         struct user_usage usage; /* the name and the bindings */
         uint64_t recipes;
+        uint64_t txn_number; /* of that transaction */
     } counted;
+    struct txn_counter quick_checks; /* of sources: slow_checks.c */
+    uint64_t calls_visited;          /* in this turn, to find the versions that they use */
+    struct buf path, source;         /* work space */
 };
 
 /* deployment.c */
+struct deployments *deployments_new(void);
+void deployments_free(struct deployments *d); /* after deployments_clear() */
 void deployments_clear(struct resolver *r);
+
+static inline void deployments_note_turn(struct deployments *d)
+{
+    d->calls_visited = 0;
+}
 
 /* recipes.c */
 /* A recipe that does not load is not stored, whoever writes it: 0, or a code with r->out's

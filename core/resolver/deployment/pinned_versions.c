@@ -14,14 +14,14 @@ enum { VISITS_MAX = 2000000 };
 
 static bool call_uses(struct resolver *r, const struct parked_call *c, struct bytes recipe)
 {
-    r->calls_visited += 2 + c->sources.len / 128;
+    r->deployments->calls_visited += 2 + c->sources.len / 128;
     return bytes_equal(c->recipe, recipe) ||
            script_names_have(buf_bytes(&c->sources), recipe);
 }
 
 static bool calls_may_be_resent(const struct resolver *r)
 {
-    return r->clock_ms - r->clock_base_ms < RESEND_MS &&
+    return r->clock.ms - r->clock.base_ms < RESEND_MS &&
            (!r->sessions->renewals.loaded || expiry_count(r->sessions->expiry) > 0);
 }
 
@@ -29,14 +29,15 @@ bool version_is_pinned(struct resolver *r, struct bytes recipe, uint64_t from_zx
                        uint64_t until_zxid)
 {
     if (from_zxid <= r->zxid_inherited && calls_may_be_resent(r)) return true;
-    if (r->calls_visited >= VISITS_MAX) return true; /* a later put prunes it */
+    if (r->deployments->calls_visited >= VISITS_MAX)
+        return true; /* a later put prunes it */
     LIST_EACH(at, &r->calls->lanes_all)
     {
         LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
         {
             const struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
 
-            r->calls_visited++;
+            r->deployments->calls_visited++;
             if (c->asker.began < until_zxid && call_uses(r, c, recipe)) return true;
         }
     }

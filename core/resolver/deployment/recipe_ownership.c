@@ -15,8 +15,8 @@
 static bool read_child(struct resolver *r, const char *directory, struct bytes name,
                        struct node *n)
 {
-    path_join(&r->kept, bytes_str(directory), name);
-    return node_read(&r->tx.over.view, buf_bytes(&r->kept), n);
+    path_join(&r->deployments->path, bytes_str(directory), name);
+    return node_read(&r->tx.over.view, buf_bytes(&r->deployments->path), n);
 }
 
 /* Replaces `name` with the name of the next child. */
@@ -105,9 +105,10 @@ static int owner_write(struct resolver *r, struct bytes recipe, struct bytes use
     int code = 0;
 
     if (!read_child(r, RECIPE_OWNERS, recipe, &n)) {
-        code = tx_create(&r->tx, buf_bytes(&r->kept), user, TX_PARENTS, &r->created);
+        code = tx_create(&r->tx, buf_bytes(&r->deployments->path), user, TX_PARENTS,
+                         &r->created);
     } else if (!bytes_equal(n.data, user)) {
-        code = tx_set(&r->tx, buf_bytes(&r->kept), user, -1);
+        code = tx_set(&r->tx, buf_bytes(&r->deployments->path), user, -1);
     }
     tx_unasked_end(&r->tx, unasked);
     script_result_clear(&r->out);
@@ -131,8 +132,8 @@ static bool is_rollback(struct resolver *r, struct bytes recipe, struct bytes so
         return false;
     path_join(&history, BYTES_LIT(SCRIPT_HISTORY), recipe);
     while (!found && next_child(r, v, &history, &name)) {
-        path_join(&r->kept, buf_bytes(&history), buf_bytes(&name));
-        if (!node_read(&r->tx.over.view, buf_bytes(&r->kept), &n)) continue;
+        path_join(&r->deployments->path, buf_bytes(&history), buf_bytes(&name));
+        if (!node_read(&r->tx.over.view, buf_bytes(&r->deployments->path), &n)) continue;
         tx_charge(&r->tx, cost_of_load(&n));
         bytes += n.data.len;
         found = bytes > HISTORY_BYTES_MAX || bytes_equal(n.data, source);
@@ -286,8 +287,8 @@ static int count_others(struct resolver *r, struct kv_view *v, const struct buf 
             held->bindings += stored_bindings_count(r, buf_bytes(&name));
             code = tx_check_cost(&r->tx, 0);
         } else {
-            path_join(&r->kept, buf_bytes(index), buf_bytes(&name));
-            code = tx_delete(&r->tx, buf_bytes(&r->kept), -1);
+            path_join(&r->deployments->path, buf_bytes(index), buf_bytes(&name));
+            code = tx_delete(&r->tx, buf_bytes(&r->deployments->path), -1);
         }
     }
     buf_fini(&name);
@@ -330,7 +331,9 @@ static bool fits_earlier_count(struct resolver *r, const char *user, bool is_new
 {
     struct user_usage *usage = &r->deployments->counted.usage;
 
-    if (!r->has_counted_recipes || strcmp(usage->name, user) != 0) return false;
+    if (r->deployments->counted.txn_number != r->txn_number ||
+        strcmp(usage->name, user) != 0)
+        return false;
     r->deployments->counted.recipes += is_new;
     usage->used[SHARE_BINDINGS] += added;
     return r->deployments->counted.recipes <= OWNER_RECIPES_MAX &&
@@ -345,7 +348,7 @@ static void keep_count(struct resolver *r, const char *user, const struct holdin
     memcpy(usage->name, user, strlen(user) + 1);
     usage->used[SHARE_BINDINGS] = others->bindings + bindings;
     r->deployments->counted.recipes = others->recipes + 1;
-    r->has_counted_recipes = true;
+    r->deployments->counted.txn_number = r->txn_number;
 }
 
 /* The size of the index is an upper bound for the recipes, so most puts need no count. A
@@ -358,9 +361,9 @@ static int charge(struct resolver *r, struct kv_view *v, struct bytes recipe,
     struct holdings others = { 0 };
 
     buf_printf(&index, RECIPES_OWNED "/@%s", user);
-    path_join(&r->kept, buf_bytes(&index), recipe);
-    int code =
-        tx_create(&r->tx, buf_bytes(&r->kept), BYTES_LIT(""), TX_PARENTS, &r->created);
+    path_join(&r->deployments->path, buf_bytes(&index), recipe);
+    int code = tx_create(&r->tx, buf_bytes(&r->deployments->path), BYTES_LIT(""),
+                         TX_PARENTS, &r->created);
     const bool is_new = code != ERR_NODE_EXISTS; /* the recipe was not this user's */
     const uint64_t before = is_new ? 0 : stored_bindings_count(r, recipe);
     const bool counts =

@@ -61,11 +61,11 @@ static void version_path(struct resolver *r, const char *directory, struct bytes
     char number[24];
 
     snprintf(number, sizeof number, "/%020llu", (unsigned long long)zxid);
-    buf_clear(&r->kept);
-    buf_put_bytes_raw(&r->kept, bytes_str(directory));
-    buf_put_u8(&r->kept, '/');
-    buf_put_bytes_raw(&r->kept, name);
-    buf_put_bytes_raw(&r->kept, bytes_str(number));
+    buf_clear(&r->deployments->path);
+    buf_put_bytes_raw(&r->deployments->path, bytes_str(directory));
+    buf_put_u8(&r->deployments->path, '/');
+    buf_put_bytes_raw(&r->deployments->path, name);
+    buf_put_bytes_raw(&r->deployments->path, bytes_str(number));
 }
 
 /* One that is there already was kept by an earlier want of this transaction. */
@@ -75,7 +75,7 @@ static int version_put(struct resolver *r, const char *directory, struct bytes n
     int code;
 
     version_path(r, directory, name, zxid);
-    code = tx_create(&r->tx, buf_bytes(&r->kept), source, TX_PARENTS, &r->created);
+    code = tx_create(&r->tx, buf_bytes(&r->deployments->path), source, TX_PARENTS, &r->created);
     return code == ERR_NODE_EXISTS ? 0 : code;
 }
 
@@ -128,12 +128,12 @@ static int versions_prune(struct resolver *r, const char *directory, struct byte
             code = history_admit(r, n.children);
             break;
         }
-        buf_clear(&r->kept);
-        buf_put_bytes_raw(&r->kept, buf_bytes(&parent));
-        buf_put_u8(&r->kept, '/');
-        buf_put_bytes_raw(&r->kept, buf_bytes(&first));
-        if (tx_read(&r->tx, buf_bytes(&r->kept), &n)) bytes += n.data.len;
-        code = tx_delete(&r->tx, buf_bytes(&r->kept), -1);
+        buf_clear(&r->deployments->path);
+        buf_put_bytes_raw(&r->deployments->path, buf_bytes(&parent));
+        buf_put_u8(&r->deployments->path, '/');
+        buf_put_bytes_raw(&r->deployments->path, buf_bytes(&first));
+        if (tx_read(&r->tx, buf_bytes(&r->deployments->path), &n)) bytes += n.data.len;
+        code = tx_delete(&r->tx, buf_bytes(&r->deployments->path), -1);
         if (bytes > PRUNED_BYTES_MAX) break;
     }
     buf_fini(&parent);
@@ -160,12 +160,12 @@ int version_keep(struct resolver *r, const char *directory, struct bytes name, c
     int code;
 
     if (!changes_source(r, w, &n)) return 0;
-    buf_clear(&r->kept_source); /* the node's cell may move while nodes are created */
-    buf_put_bytes_raw(&r->kept_source, n.data);
+    buf_clear(&r->deployments->source); /* the node's cell may move while nodes are created */
+    buf_put_bytes_raw(&r->deployments->source, n.data);
     if (strcmp(directory, SCRIPT_HISTORY) == 0) {
         n.mzxid = recipe_source_zxid(&r->tx.over.view, name, n.mzxid);
     }
-    code = version_put(r, directory, name, n.mzxid, buf_bytes(&r->kept_source));
+    code = version_put(r, directory, name, n.mzxid, buf_bytes(&r->deployments->source));
     if (code == 0 && w->kind == WANT_DELETE) {
         code = version_put(r, directory, name, r->tx.zxid, (struct bytes){ 0 });
     }

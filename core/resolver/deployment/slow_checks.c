@@ -3,7 +3,7 @@
 #include "core/machine/recipe_owner.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
-#include "core/resolver/txn/state.h"
+#include "core/resolver/deployment/deployments.h"
 
 enum {
     SLOW_CHECK_WORK = 100,    /* a faster check counts as quick */
@@ -116,7 +116,8 @@ static void count_quick_check(struct resolver *r, struct kv_overlay *kept, struc
 
     if (budget == NULL || budget->tries >= TRIES_MAX) return;
     if (budget->tries > 0) check_keep(r, kept, key, name, evictions_kept(kept, key));
-    if (++r->quick_checks >= ATTEMPT_CHECKS_MAX) budget->gave_way = true;
+    if (++*txn_counter(r, &r->deployments->quick_checks) >= ATTEMPT_CHECKS_MAX)
+        budget->gave_way = true;
 }
 
 /* A source with libraries is also loaded as a candidate: see candidates_find() in dependents.c. */

@@ -148,7 +148,8 @@ static uint64_t note_time(const struct resolver *r, struct lock_times *t, int64_
     static const uint32_t ends_ms[LOCK_BUCKETS - 1] = { 0,    0,    0,    1,    2,   5,
                                                         10,   20,   50,   100,  200, 500,
                                                         1000, 2000, 5000, 10000 };
-    const uint64_t ms = r->time_ms > since_ms ? (uint64_t) (r->time_ms - since_ms) : 0;
+    const uint64_t ms =
+        r->batch.time_ms > since_ms ? (uint64_t) (r->batch.time_ms - since_ms) : 0;
     size_t i = 0;
 
     while (i < LOCK_BUCKETS - 1 && ms > ends_ms[i]) i++;
@@ -159,8 +160,8 @@ static uint64_t note_time(const struct resolver *r, struct lock_times *t, int64_
 
 static void note_wait(struct resolver *r, struct known_lock *l, const struct parked_call *c)
 {
-    const uint64_t ms =
-        note_time(r, &r->locks->totals.wait[l->kind], c->waits ? c->since_ms : r->time_ms);
+    const uint64_t ms = note_time(r, &r->locks->totals.wait[l->kind],
+                                  c->waits ? c->since_ms : r->batch.time_ms);
 
     if (!c->waits) return;
     l->stats.waits++;
@@ -266,7 +267,7 @@ static void note_grant(struct resolver *r, const struct parked_call *c,
 {
     struct known_grant g = { .session = c->asker.session,
                              .token = r->tx.zxid,
-                             .since_ms = r->time_ms,
+                             .since_ms = r->batch.time_ms,
                              .node = node };
     struct node n;
 

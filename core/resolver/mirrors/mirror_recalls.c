@@ -1,5 +1,7 @@
 #include "core/resolver/mirrors/mirrors.h"
 
+#include <stdlib.h>
+
 #include "core/base/check.h"
 #include "core/tree/path.h"
 
@@ -14,6 +16,16 @@ static nodes_set holders_of(const struct subtree_leases *s, uint64_t now_ms)
 }
 
 /* --- the table --- */
+
+struct mirror_recalls *recalls_new(void)
+{
+    return mem_zalloc(sizeof(struct mirror_recalls));
+}
+
+void recalls_free(struct mirror_recalls *m)
+{
+    free(m);
+}
 
 static void load(struct resolver *r)
 {
@@ -209,8 +221,8 @@ bool txn_awaits_recall(struct resolver *r)
 
 bool txn_put_off_for_recall(struct resolver *r)
 {
-    r->awaits_recall = txn_awaits_recall(r);
-    return r->awaits_recall;
+    r->attempt.awaits_recall = txn_awaits_recall(r);
+    return r->attempt.awaits_recall;
 }
 
 /* Everything that waited is built again, and marks its subtrees again if it still has to wait. */
@@ -226,8 +238,8 @@ static void resume(struct resolver *r, uint64_t now_ms)
     }
     m->idle_turns = 0;
     m->busy_ms = now_ms;
-    r->gave_way = true; /* for requests: resolver_prefetch_subtree() */
-    work_resume(r, &r->work_lists.recalling);
+    r->attempt.retry_is_due = true; /* for requests: resolver_prefetch_subtree() */
+    work_resume(r, &r->stage.recalling);
     r->hooks->recalled(r);
 }
 

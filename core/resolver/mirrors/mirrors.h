@@ -52,6 +52,8 @@ struct mirror_recalls {
     struct recall_timeout last_timeout;
 };
 
+struct mirror_recalls *recalls_new(void);
+void recalls_free(struct mirror_recalls *m); /* after recalls_stop() */
 void recalls_start(struct resolver *r);
 void recalls_stop(struct resolver *r);
 /* True: the current transaction changes a leased subtree, whose recall has now begun. The caller

@@ -214,7 +214,7 @@ static void mark_ended(struct resolver *r, struct ending *e)
  * a wait. Their answers come before it, so it is built again. */
 static int close_at_once(struct resolver *r, struct ending *e)
 {
-    const bool trying = r->trying;
+    const bool trying = r->attempt.is_active;
     const uint64_t fuel = resolver_fuel(r);
     int code = close_some(r, e);
 
@@ -223,9 +223,9 @@ static int close_at_once(struct resolver *r, struct ending *e)
         return code;
     lane_end(r, e->asker.session);
     if (has_spent_budget(r, fuel)) return ERR_BUSY;
-    r->trying = false;
+    r->attempt.is_active = false;
     code = close_some(r, e);
-    r->trying = trying;
+    r->attempt.is_active = trying;
     return code;
 }
 

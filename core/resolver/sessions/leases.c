@@ -122,7 +122,7 @@ static bool try_expire(struct resolver *r, struct due_session *d)
 {
     try_begin(r, d->tries++);
     const bool has_begun = ending_begin(r, &(struct asker){ .session = d->id }, true);
-    const bool awaits_recall = r->awaits_recall;
+    const bool awaits_recall = r->attempt.awaits_recall;
 
     if (try_end(r)) {
         expiry_set_aside(r->sessions->expiry, d->id);

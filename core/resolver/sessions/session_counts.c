@@ -24,7 +24,7 @@ void session_uncount(struct resolver *r, struct user_usage *u, uint64_t id)
 
 bool sessions_await_count(struct resolver *r)
 {
-    while (!r->sessions->renewals.loaded && !r->trying) renewals_load_some(r);
-    if (!r->sessions->renewals.loaded) r->io_budget.gave_way = true;
+    while (!r->sessions->renewals.loaded && !r->attempt.is_active) renewals_load_some(r);
+    if (!r->sessions->renewals.loaded) r->attempt.io_budget.gave_way = true;
     return r->sessions->renewals.loaded;
 }

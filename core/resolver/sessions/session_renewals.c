@@ -91,17 +91,17 @@ bool resolver_session_is_gone(struct resolver *r, uint64_t session)
 static void inherit(struct resolver *r, const struct session *s)
 {
     struct renewals *n = &r->sessions->renewals;
-    struct mark_due due = { s->id, r->clock_ms };
+    struct mark_due due = { s->id, r->clock.ms };
     const bool marked = idle_sessions_since(&n->before, s->id, &due.since_ms);
-    const uint64_t silent_ms = r->clock_ms - due.since_ms;
+    const uint64_t silent_ms = r->clock.ms - due.since_ms;
 
-    CHECK(due.since_ms <= r->clock_ms);
+    CHECK(due.since_ms <= r->clock.ms);
     if (expiry_mark(r->sessions->expiry, s->id) != NULL)
         return; /* the session was opened or renewed in this term */
     expiry_inherit(r->sessions->expiry, s->id, s->timeout_ms,
                    r->now_ms + (silent_ms < s->timeout_ms ? s->timeout_ms - silent_ms : 0));
     if (marked ||
-        (n->before.saw_reign && r->clock_base_ms - n->before.reign_ms < s->timeout_ms)) {
+        (n->before.saw_reign && r->clock.base_ms - n->before.reign_ms < s->timeout_ms)) {
         buf_put(&n->to_mark, &due, sizeof due);
     }
 }

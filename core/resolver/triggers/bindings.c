@@ -98,6 +98,7 @@ struct triggers *triggers_new(void)
 void triggers_free(struct triggers *t)
 {
     buf_fini(&t->event);
+    buf_fini(&t->path);
     free(t);
 }
 
@@ -279,7 +280,7 @@ int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings)
     const bool exists = tx_read(&r->tx, buf_bytes(&path), &n);
 
     if (exists) buf_put_bytes_raw(&old, n.data);
-    r->triggers_added +=
+    *txn_counter(r, &r->triggers->added) +=
         bindings_count_triggers(bindings) - bindings_count_triggers(buf_bytes(&old));
     int code = schedules_forget(r, name, buf_bytes(&old), bindings);
 
@@ -294,12 +295,13 @@ int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings)
 
 static int64_t triggers_total(const struct resolver *r)
 {
-    return (int64_t) r->triggers->bindings_count + r->triggers_added;
+    return (int64_t) r->triggers->bindings_count + *txn_counter(r, &r->triggers->added);
 }
 
 int bindings_admit(struct resolver *r)
 {
-    if (r->triggers_added <= 0 || triggers_total(r) <= EVENT_BINDINGS_MAX) return 0;
+    if (*txn_counter(r, &r->triggers->added) <= 0) return 0;
+    if (triggers_total(r) <= EVENT_BINDINGS_MAX) return 0;
     if (!orphans_remove(r)) return ERR_PENDING;
     if (triggers_total(r) <= EVENT_BINDINGS_MAX) return 0;
     script_result_clear(&r->out);

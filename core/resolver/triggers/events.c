@@ -273,7 +273,7 @@ static int run_written(struct events *e, struct tx *t, struct before *before)
         event.cause = here < finished ? SCRIPT_EMPTIED : SCRIPT_WRITTEN;
         event.op_end = at;
         event.before = before_write(before, here, op.path);
-        e->r->triggering_op = here;
+        e->r->triggers->triggering_op = here;
         code = run_bound(e, t, b, &event);
     }
     return code;
@@ -296,7 +296,7 @@ int events_run(struct resolver *r, const struct asker *a)
                         .session = a->session,
                         .seq = a->seq,
                         .fuel = SCRIPT_FUEL_MAX,
-                        .cannot_wait = r->cancelling };
+                        .cannot_wait = r->triggers->cannot_wait };
 
     if (r->triggers->bindings_count == 0) return 0;
     e.user = usage_name(principal_usage(r, a));

@@ -83,7 +83,7 @@ static bool store_again(struct resolver *r, const struct timer *t,
     struct buf path = { 0 }, data = { 0 };
 
     later_prefix(&path, bytes_str(t->recipe), queue == TIMER_RETRY_QUEUE,
-                 r->time_ms + delay_ms, e->later.payer);
+                 r->batch.time_ms + delay_ms, e->later.payer);
     buf_printf(&path, "%020" PRIu64, r->tx.zxid);
     buf_put_bytes_raw(&path, e->later.rights);
     later_encode(&data, &e->later);
@@ -169,8 +169,8 @@ static void entry_step(struct resolver *r, struct timer *t, struct queued_timer 
     }
     timer_name_function(t, e->later.function);
     timer_set_failures(r, t, e->later.failures, e->later.code);
-    e->payer = user_ledger_entry(&r->usage, e->later.payer);
-    if (e->time_ms > r->time_ms) timer_wake_at(r, t, (uint64_t) e->time_ms);
+    e->payer = user_ledger_entry(&r->ledgers.usage, e->later.payer);
+    if (e->time_ms > r->batch.time_ms) timer_wake_at(r, t, (uint64_t) e->time_ms);
     else entry_run(r, t, e);
 }
 
@@ -180,7 +180,7 @@ void timer_queue_step(struct resolver *r, struct timer *t)
     bool is_paused = false;
 
     if (entry_read_first(r, t, &e, &is_paused)) entry_step(r, t, &e);
-    else if (is_paused) timer_wake_at(r, t, (uint64_t) r->time_ms + 1);
+    else if (is_paused) timer_wake_at(r, t, (uint64_t) r->batch.time_ms + 1);
     else timer_free(r, t);
     buf_fini(&e.path);
     buf_fini(&e.data);
@@ -189,7 +189,7 @@ void timer_queue_step(struct resolver *r, struct timer *t)
 /* A queue that is due keeps its position, or a stream of new timers would starve it. */
 static void wake(struct resolver *r, struct timer *t)
 {
-    if (t != NULL && t->due.ms > (uint64_t) r->time_ms) timer_wake_at(r, t, 0);
+    if (t != NULL && t->due.ms > (uint64_t) r->batch.time_ms) timer_wake_at(r, t, 0);
 }
 
 void timer_queue_changed(struct resolver *r, struct bytes directory)

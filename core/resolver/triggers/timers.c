@@ -93,7 +93,7 @@ void timer_name_function(struct timer *t, struct bytes function)
 
 void timer_wake_at(struct resolver *r, struct timer *t, uint64_t time_ms)
 {
-    const uint64_t now_ms = (uint64_t) r->time_ms;
+    const uint64_t now_ms = (uint64_t) r->batch.time_ms;
 
     deadlines_remove(&r->triggers->timers.due, &t->due);
     work_remove(&t->work);
@@ -117,12 +117,14 @@ void timers_resume(struct resolver *r)
 
 bool timers_are_due_soon(const struct resolver *r)
 {
-    return deadlines_due(&r->triggers->timers.due, (uint64_t) r->time_ms + SOON_MS) != NULL;
+    return deadlines_due(&r->triggers->timers.due, (uint64_t) r->batch.time_ms + SOON_MS) !=
+           NULL;
 }
 
 static struct timer *first_due(const struct resolver *r)
 {
-    struct deadline *due = deadlines_due(&r->triggers->timers.due, (uint64_t) r->time_ms);
+    struct deadline *due =
+        deadlines_due(&r->triggers->timers.due, (uint64_t) r->batch.time_ms);
 
     return due == NULL ? NULL : CONTAINER_OF(due, struct timer, due);
 }
@@ -144,9 +146,9 @@ static void dispatch_first(struct resolver *r, struct work_item *w)
 
 static void step(struct resolver *r, struct timer *t)
 {
-    if (r->txns_count == 0) batch_times_set(r);
+    if (r->batch.txns_count == 0) batch_times_set(r);
     if (migration_is_on(&r->pending.view, bytes_str(t->recipe))) {
-        timer_wake_at(r, t, (uint64_t) r->time_ms + POSTPONE_MS);
+        timer_wake_at(r, t, (uint64_t) r->batch.time_ms + POSTPONE_MS);
     } else if (t->kind == TIMER_SCHEDULED) {
         schedule_step(r, t);
     } else {
@@ -169,7 +171,7 @@ static void step_or_skip(struct resolver *r, struct work_item *w)
         step(r, t);
         (void) background_leave(r, &work); /* after a failure, the next step is skipped */
     } else {
-        timer_wake_at(r, t, (uint64_t) r->time_ms + BACKGROUND_RETRY_MS);
+        timer_wake_at(r, t, (uint64_t) r->batch.time_ms + BACKGROUND_RETRY_MS);
     }
     timers_poll(r);
 }
@@ -223,13 +225,13 @@ int timer_call(struct resolver *r, struct timer *t, const struct script_event *e
     /* ERR_BUSY means that it needs a recipe that is being migrated. All users share the queue of a
      * built-in recipe, so there it counts as a failure, which lets the later timers pass. */
     if (put_off || (code == ERR_BUSY && !is_shared(r, t))) {
-        timer_wake_at(r, t, (uint64_t) r->time_ms + (put_off ? 1 : POSTPONE_MS));
+        timer_wake_at(r, t, (uint64_t) r->batch.time_ms + (put_off ? 1 : POSTPONE_MS));
         return ERR_PENDING;
     }
     if (code != 0) txn_begin(r, 0, CALL_OPS_MAX);
     if (txn_awaits_recall(r)) {
         t->awaits_recall = r->triggers->timers.await_recall = true;
-        timer_wake_at(r, t, (uint64_t) r->time_ms + MIRROR_LEASE_MS_MAX);
+        timer_wake_at(r, t, (uint64_t) r->batch.time_ms + MIRROR_LEASE_MS_MAX);
         return ERR_PENDING;
     }
     if (txn_fits(r, RECORDS_BYTES_MAX)) return code;
@@ -269,7 +271,7 @@ void timer_commit(struct resolver *r, struct timer *t, bool stored)
 {
     if (!stored) {
         timer_set_failures(r, t, t->failures + 1, ERR_RESERVED);
-        timer_wake_at(r, t, (uint64_t) r->time_ms + STORE_RETRY_MS);
+        timer_wake_at(r, t, (uint64_t) r->batch.time_ms + STORE_RETRY_MS);
         return;
     }
     tx_finish(&r->tx);

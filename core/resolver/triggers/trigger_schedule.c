@@ -233,9 +233,9 @@ int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_b
 static struct bytes record_path(struct resolver *r, const struct timer *t,
                                 const char *suffix)
 {
-    buf_clear(&r->kept);
-    buf_printf(&r->kept, SCRIPT_TIMES "/%s/%s%s", t->recipe, t->function, suffix);
-    return buf_bytes(&r->kept);
+    buf_clear(&r->triggers->path);
+    buf_printf(&r->triggers->path, SCRIPT_TIMES "/%s/%s%s", t->recipe, t->function, suffix);
+    return buf_bytes(&r->triggers->path);
 }
 
 /* Returns the node that holds the recipe's trigger bindings. Its mtime and mzxid show when
@@ -244,8 +244,10 @@ static struct node latest_put(struct resolver *r, const struct timer *t)
 {
     struct node n;
 
-    path_join(&r->kept, BYTES_LIT(SCRIPT_EVENTS), bytes_str(t->recipe));
-    return node_read(&r->pending.view, buf_bytes(&r->kept), &n) ? n : (struct node){ 0 };
+    path_join(&r->triggers->path, BYTES_LIT(SCRIPT_EVENTS), bytes_str(t->recipe));
+    return node_read(&r->pending.view, buf_bytes(&r->triggers->path), &n)
+               ? n
+               : (struct node){ 0 };
 }
 
 static void run_decode(struct bytes data, struct schedule_progress *p)
@@ -422,13 +424,13 @@ static void round_continue(struct resolver *r, struct timer *t, struct schedule_
     timer_set_failures(r, t, p->failures, p->code);
     if (!round_event(t, p, &event)) {
         p->from_ms = p->last_ms;
-        p->last_ms = schedules_latest_ms(&t->schedules, r->time_ms);
+        p->last_ms = schedules_latest_ms(&t->schedules, r->batch.time_ms);
         p->runs = p->steps = 0;
         buf_clear(&p->cursor);
     }
     event.data = buf_bytes(&p->cursor);
     if (round_event(t, p, &event)) round_step(r, t, p, &event);
-    else timer_wake_at(r, t, schedules_next_ms(&t->schedules, r->time_ms));
+    else timer_wake_at(r, t, schedules_next_ms(&t->schedules, r->batch.time_ms));
 }
 
 void schedule_step(struct resolver *r, struct timer *t)

@@ -48,6 +48,11 @@ struct triggers {
     uint64_t
         retry_ms; /* when to retry the failed cleanups (deferred.h); 0: there are none */
     struct buf event; /* a copy of what the current event borrows */
+    struct buf path;  /* work space */
+    /* Of the current transaction. */
+    struct txn_counter added; /* triggers; negative if it removes more */
+    size_t triggering_op;     /* the offset in tx.ops of the op whose triggers ran last */
+    bool cannot_wait;         /* the triggers of a `cancel` function are running */
 };
 
 /* trigger_old_value.c */

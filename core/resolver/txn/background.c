@@ -75,6 +75,11 @@ void background_tick(struct resolver *r)
     }
 }
 
+void background_clear(struct background *b)
+{
+    b->count = 0;
+}
+
 bool resolver_is_suspended(const struct resolver *r)
 {
     return r->quarantine != NULL && r->quarantine->suspends_background;

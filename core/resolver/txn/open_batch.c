@@ -8,16 +8,24 @@
 /* See machine.h. A clock that stood still, as for a stall, is not set back. */
 static uint64_t clock_now_ms(const struct resolver *r)
 {
-    if (r->now_ms <= r->clock_from_ms) return r->clock_ms;
-    const uint64_t clock_ms = r->clock_base_ms + (r->now_ms - r->clock_from_ms);
+    if (r->now_ms <= r->clock.from_ms) return r->clock.ms;
+    const uint64_t clock_ms = r->clock.base_ms + (r->now_ms - r->clock.from_ms);
 
-    return clock_ms > r->clock_ms ? clock_ms : r->clock_ms;
+    return clock_ms > r->clock.ms ? clock_ms : r->clock.ms;
+}
+
+void batch_clear(struct open_batch *b)
+{
+    buf_clear(&b->txns);
+    b->txns_count = b->answers_count = 0;
+    b->origins = 0;
+    b->cost = 0;
 }
 
 void batch_times_set(struct resolver *r)
 {
-    if (r->wall_ms > r->time_ms) r->time_ms = r->wall_ms;
-    r->clock_ms = clock_now_ms(r);
+    if (r->wall_ms > r->batch.time_ms) r->batch.time_ms = r->wall_ms;
+    r->clock.ms = clock_now_ms(r);
 }
 
 struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage)
@@ -37,11 +45,11 @@ struct guarded_work request_work(const struct asker *a, const struct request *q,
 void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
 {
     tx_reset(&r->tx);
-    if (r->txns_count == 0) batch_times_set(r);
+    if (r->batch.txns_count == 0) batch_times_set(r);
     r->tx.zxid = r->zxid + 1;
-    r->tx.time_ms = r->time_ms;
-    r->tx.clock_ms = r->clock_ms;
-    r->tx.clock_lag_ms = clock_now_ms(r) - r->clock_ms;
+    r->tx.time_ms = r->batch.time_ms;
+    r->tx.clock_ms = r->clock.ms;
+    r->tx.clock_lag_ms = clock_now_ms(r) - r->clock.ms;
     r->tx.level = r->level.number;
     r->tx.tally = r->tally;
     r->tx.limits = r->limits;
@@ -55,41 +63,39 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.ops_max = ops_max;
     r->tx.reserved_allowed = false;
     r->tx.track_reads = false;
-    r->triggers_added = 0;
-    r->has_counted_recipes = false;
-    r->quick_checks = 0;
+    r->txn_number++;
     r->match_steps = 0;
 }
 
 void try_begin(struct resolver *r, uint32_t tries)
 {
-    CHECK(!r->trying);
-    r->trying = true;
+    CHECK(!r->attempt.is_active);
+    r->attempt.is_active = true;
     r->prefetches.tries = tries;
-    r->io_budget = io_budget_of(&r->pending.view, tries);
+    r->attempt.io_budget = io_budget_of(&r->pending.view, tries);
 }
 
 void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max)
 {
     txn_begin(r, session, ops_max);
-    if (!r->trying) return;
+    if (!r->attempt.is_active) return;
     r->tx.prefetches = &r->prefetches;
-    r->tx.io_budget = &r->io_budget;
+    r->tx.io_budget = &r->attempt.io_budget;
 }
 
 bool try_end(struct resolver *r)
 {
-    const bool put_off = r->prefetches.wanted || r->io_budget.gave_way;
+    const bool put_off = r->prefetches.wanted || r->attempt.io_budget.gave_way;
 
-    r->gave_way = r->gave_way || r->io_budget.gave_way;
-    r->trying = r->io_budget.gave_way = false;
+    r->attempt.retry_is_due = r->attempt.retry_is_due || r->attempt.io_budget.gave_way;
+    r->attempt.is_active = r->attempt.io_budget.gave_way = false;
     r->tx.prefetches = NULL; /* what the caller adds is not put off */
     r->tx.io_budget = NULL;
-    r->prefetches.wanted = put_off || r->awaits_recall; /* keeps them for its next try */
+    r->prefetches.wanted = put_off || r->attempt.awaits_recall; /* keeps them for its next try */
     subtree_prefetches_end(&r->prefetches);
-    const bool awaits_recall = r->awaits_recall;
+    const bool awaits_recall = r->attempt.awaits_recall;
 
-    r->awaits_recall = false;
+    r->attempt.awaits_recall = false;
     return put_off || awaits_recall;
 }
 
@@ -100,22 +106,23 @@ bool txn_fits(const struct resolver *r, size_t result_len)
     const size_t margin = bytes > TXN_SMALL_BYTES_MAX ? BATCH_RESERVE : 2 * TXN_SMALL_BYTES_MAX;
 
     return bytes <= TXN_BYTES_MAX && result_len <= TXN_RESULT_BYTES_MAX &&
-           r->txns.len + bytes + margin <= BATCH_BYTES_MAX && r->match_steps <= MATCH_STEPS_MAX;
+           r->batch.txns.len + bytes + margin <= BATCH_BYTES_MAX &&
+           r->match_steps <= MATCH_STEPS_MAX;
 }
 
 bool batch_has_room(const struct resolver *r)
 {
-    return r->txns.len < BATCH_START_MAX;
+    return r->batch.txns.len < BATCH_START_MAX;
 }
 
 static void put_into_batch(struct resolver *r, const struct txn *t)
 {
-    if (r->txns_count == 0) r->zxid_first = r->tx.zxid;
-    txn_encode(&r->txns, t);
-    r->txns_count++;
+    if (r->batch.txns_count == 0) r->batch.zxid_first = r->tx.zxid;
+    txn_encode(&r->batch.txns, t);
+    r->batch.txns_count++;
     if ((t->flags & TXN_FINAL) == 0 || t->origin == 0) return;
-    r->origins |= node_bit(t->origin);
-    r->answers_count++;
+    r->batch.origins |= node_bit(t->origin);
+    r->batch.answers_count++;
 }
 
 int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct bytes result)
@@ -131,7 +138,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
                      .result = result };
 
     if (!txn_fits(r, result.len)) return r->background.code = ERR_TOO_LARGE;
-    CHECK(!r->prefetches.wanted && !r->io_budget.gave_way); /* V6 */
+    CHECK(!r->prefetches.wanted && !r->attempt.io_budget.gave_way); /* V6 */
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
@@ -145,11 +152,11 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const uint64_t cells_cost = cost_of_cells(cells + drops.reads);
 
     if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
-    backlog_add(&r->unapplied, r->zxid, r->tx.cost + cells_cost);
+    backlog_add(&r->gate.unapplied, r->zxid, r->tx.cost + cells_cost);
     work_estimate(r, 1 + cells + drops.count, t.ops.len + result.len + r->tx.cost / COST_OF_LOADED_BYTE);
     write_gate_charge(r, cells + drops.count, bytes);
-    r->batch_cost += r->tx.cost + cells_cost;
-    if (r->batch_cost >= TX_STEP_COST_MAX) r->slow_zxid = r->zxid;
+    r->batch.cost += r->tx.cost + cells_cost;
+    if (r->batch.cost >= TX_STEP_COST_MAX) r->batch.slow_zxid = r->zxid;
     r->hooks->committed(r, &t);
     return 0;
 }
@@ -187,7 +194,7 @@ bool txn_withhold(struct resolver *r, const struct result *error, struct bytes d
 {
     struct withheld_error *w = &r->withheld;
 
-    if (!r->withholds_error) return false;
+    if (!r->withheld.is_enabled) return false;
     w->is_skipped = is_skipped;
     w->code = error->code;
     w->index = error->index;
@@ -276,54 +283,51 @@ void txn_refuse_unstored(struct resolver *r, const struct asker *a, int code,
 
 bool resolver_apply_is_slow(const struct resolver *r)
 {
-    return r->slow_zxid > r->machine->zxid;
+    return r->batch.slow_zxid > r->machine->zxid;
 }
 
 bool resolver_has_batch(const struct resolver *r)
 {
-    return r->txns_count > 0;
+    return r->batch.txns_count > 0;
 }
 
 uint32_t resolver_answers(const struct resolver *r)
 {
-    return r->answers_count;
+    return r->batch.answers_count;
 }
 
 static struct blob *batch_new(struct resolver *r, uint64_t zxid_first)
 {
     const struct batch b = { .level = r->level.number,
                              .zxid_first = zxid_first,
-                             .time_ms = r->time_ms,
-                             .clock_ms = r->clock_ms,
+                             .time_ms = r->batch.time_ms,
+                             .clock_ms = r->clock.ms,
                              .digest_slot = machine_slot(r->machine),
                              .digest = r->machine->applied->digest };
 
-    r->clock_told_ms = r->clock_ms;
-    buf_clear(&r->header);
-    batch_begin(&r->header, &b);
-    buf_put_uint(&r->header, r->txns_count);
-    return blob_join(buf_bytes(&r->header), buf_bytes(&r->txns));
+    r->clock.told_ms = r->clock.ms;
+    buf_clear(&r->batch.header);
+    batch_begin(&r->batch.header, &b);
+    buf_put_uint(&r->batch.header, r->batch.txns_count);
+    return blob_join(buf_bytes(&r->batch.header), buf_bytes(&r->batch.txns));
 }
 
 struct blob *resolver_take(struct resolver *r, uint32_t *origins)
 {
-    if (r->txns_count == 0) return NULL;
-    struct blob *batch = batch_new(r, r->zxid_first);
+    if (r->batch.txns_count == 0) return NULL;
+    struct blob *batch = batch_new(r, r->batch.zxid_first);
 
-    *origins = r->origins;
-    buf_clear(&r->txns);
-    r->txns_count = r->answers_count = 0;
-    r->origins = 0;
-    r->batch_cost = 0;
+    *origins = r->batch.origins;
+    batch_clear(&r->batch);
     return batch;
 }
 
 struct blob *resolver_take_opening(struct resolver *r, struct resolver_time time)
 {
     CHECK(r->started);
-    CHECK(r->txns_count == 0);
+    CHECK(r->batch.txns_count == 0);
     set_time(r, time);
     batch_times_set(r);
-    CHECK(r->txns.len == 0);
+    CHECK(r->batch.txns.len == 0);
     return batch_new(r, r->zxid + 1);
 }

@@ -5,6 +5,9 @@
 
 #include "core/resolver/txn/state.h"
 
+void leader_ledgers_init(struct leader_ledgers *l);
+void leader_ledgers_clear(struct leader_ledgers *l);
+
 /* The entry to check this request against; NULL if no share applies to its user. */
 struct user_usage *principal_usage(struct resolver *r, const struct asker *a);
 /* The entry of the session's owner, who may be an administrator; NULL if it has no owner, or if

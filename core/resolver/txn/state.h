@@ -1,6 +1,6 @@
-/* state.h -- what every subject of the resolver builds on: the pending state, the current
- * transaction and the open batch. The state of each subject is opaque here. ../README.md has the
- * order of the subjects. */
+/* state.h -- `struct resolver`: the state that all subjects share, and one member for each subject.
+ * The shared state is the pending state, the current transaction and the open batch. A field that only
+ * one subject needs belongs in that subject's struct. ../README.md has the order of the subjects. */
 #ifndef CORE_RESOLVER_TXN_STATE_H
 #define CORE_RESOLVER_TXN_STATE_H
 
@@ -10,7 +10,6 @@
 #include "core/base/table.h"
 #include "core/machine/request.h"
 #include "core/resolver/background.h"
-#include "core/resolver/expiring.h"
 #include "core/resolver/resolver.h"
 #include "core/resolver/txn/work.h"
 #include "core/machine/result.h"
@@ -68,108 +67,129 @@ struct resolver_hooks {
 
 /* An error that is not committed yet, because the cleanup of its call must come first. */
 struct withheld_error {
+    bool is_enabled; /* a rejection is stored here instead of in the batch */
     bool is_skipped; /* by txn_skip_rejected(): the client may send the same seq again */
     int code;
     int64_t index;
     struct buf detail, value;
 };
 
-/* Where the search for users who inherit from a deleted one has paused (auth_rules.c). */
-struct heir_search {
-    uint64_t request, access_zxid, paused_ms;
-    uint64_t steps;                  /* since a search last ended */
-    char after[ACCESS_NAME_MAX + 1]; /* empty: none has */
+/* The transactions that the next resolver_take() returns. */
+struct open_batch {
+    struct buf txns;
+    struct buf header; /* work space */
+    uint32_t txns_count, answers_count;
+    uint32_t origins;
+    uint64_t zxid_first;
+    int64_t time_ms; /* UTC; while the batch is empty, it may be that of the previous one */
+    uint64_t cost;   /* of applying it */
+    uint64_t slow_zxid; /* see resolver_apply_is_slow() */
+};
+
+/* The service clock (core/machine/service_clock.h), which advances when a batch begins. */
+struct leader_clock {
+    uint64_t ms;
+    uint64_t base_ms, from_ms; /* the clock read `base_ms` when `now_ms` was `from_ms` */
+    uint64_t told_ms;          /* in the newest batch taken */
+};
+
+/* Work between try_begin() and try_end(), which can be put off. */
+struct leader_attempt {
+    bool is_active;
+    bool awaits_recall; /* it is put off for a recall of mirror leases */
+    struct io_budget io_budget;
+    bool retry_is_due; /* of earlier attempts: resolver_prefetch_subtree() resumes them */
+};
+
+/* write_gate.c */
+struct write_gate {
+    size_t unflushed_bytes_max;
+    struct backlog unapplied; /* the cost of the transactions not yet applied, by zxid */
+};
+
+/* What each user holds in this term: shares.h. */
+struct leader_ledgers {
+    struct user_ledger usage;
+    struct user_ledger foreign_usage; /* call_account() */
 };
 
 struct resolver {
+    /* The subjects. Each creates, clears and frees its own state. */
     struct mirror_recalls *mirrors;
     struct triggers *triggers;
+    struct expiring *expiring;
     struct calls *calls;
     struct locks *locks;
     struct sessions *sessions;
     struct deployments *deployments;
+    struct auth_rules *rules;
+    struct zookeeper_write *zookeeper;
     struct acl_upgrade *acl_upgrade;
+    struct resolver_peers peers; /* upgrade.c */
     const struct resolver_hooks *hooks;
 
-    struct scripts *scripts;
-    uint64_t seed;
+    /* From resolver_new(). */
     struct machine *machine;
+    struct scripts *scripts;
+    struct scheduler *scheduler;
     struct quarantine *quarantine; /* may be NULL */
-    bool started;
-    uint64_t now_ms; /* of the step at hand */
-    int64_t wall_ms;
+    struct user_shares *shares;    /* may be NULL */
+    struct tx_limits limits;
+    uint64_t seed;
 
+    /* The current term and step. */
+    bool started;
+    uint64_t turn; /* counts the calls of resolver_turn() */
+    uint64_t now_ms;
+    int64_t wall_ms;
+    struct leader_clock clock;
+    struct leader_stage stage;
+    struct leader_attempt attempt;
+    struct leader_ledgers ledgers;
+    struct background background;
+    struct write_gate gate;
+    struct open_batch batch;
+
+    /* The pending state, and what is derived from it. */
     struct kv_overlay pending; /* resolved, not yet applied */
     uint64_t zxid;             /* the newest given out */
-    uint64_t zxid_inherited;   /* the newest of earlier reigns */
-    struct tree_tally tally;   /* of the tree as pending shows it */
-    struct tx_limits limits;
+    uint64_t zxid_inherited;   /* the newest of earlier terms */
+    struct tree_tally tally;
+    struct format_version level;
+    struct permissions permissions;
+    struct subtree_prefetches prefetches;
+    uint32_t name_pauses;   /* consecutive ones of pending_next_name() */
     bool full;              /* nothing may make the tree larger */
     uint64_t reserve_bytes; /* what has been added to the full disk: see struct tx */
-    uint64_t clock_ms;      /* as time_ms below; it is clock_base_ms at clock_from_ms */
-    uint64_t clock_base_ms, clock_from_ms;
-    uint64_t clock_told_ms; /* of the newest batch taken */
-    struct background background;
 
-    struct buf txns;   /* the open batch */
-    struct buf header; /* work space for its header */
-    uint32_t txns_count, answers_count;
-    uint64_t zxid_first;
-    int64_t time_ms; /* of the open batch, or of the newest one taken */
-    uint32_t origins;
-
-    struct format_version level; /* as pending shows it */
-    struct resolver_peers peers;
-
-    struct permissions permissions;   /* of pending */
-    struct user_shares *shares;       /* may be NULL */
-    struct user_ledger usage;         /* of this reign */
-    struct user_ledger foreign_usage; /* call_account() */
-    struct scheduler *scheduler;
-    bool owns_scheduler;
-    struct user_usage *step_user;
-    struct work_lists work_lists;
-    bool holds_background, is_interrupted; /* of resolver_run() */
-    size_t unflushed_bytes_max;
-    bool withholds_error; /* a refusal goes to `withheld` instead of the batch */
+    /* The current transaction. */
+    struct tx tx;
+    uint64_t txn_number;      /* counts the calls of txn_begin() */
+    uint64_t match_steps;     /* of binding_next(); txn_fits() limits them */
+    struct script_result out; /* of the latest script, or why a check has failed */
+    struct buf result, parts, created, message; /* work space */
     struct withheld_error withheld;
-    struct tx tx;                      /* the transaction at hand */
-    struct zookeeper_write *zookeeper; /* of that transaction */
-    size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
-    struct subtree_prefetches prefetches; /* of pending */
-    bool trying;                          /* between try_begin() and try_end() */
-    struct io_budget io_budget;           /* of that try */
-    bool gave_way;                   /* some try did since resolver_prefetch_subtree() */
-    struct script_result out, spare; /* while event functions run: the call's own result */
-    struct buf result, parts, created, message;
-    int passed;                   /* what txn_skip_rejected() told last */
-    struct buf kept, kept_source; /* work space for paths and sources */
-    struct script_steps *steps;   /* of all runs, while one is explained; else NULL */
-    size_t own_ops;       /* bytes of tx.ops that the call's own run wrote; events follow */
-    uint32_t name_pauses; /* consecutive ones of pending_next_name() */
-    uint64_t match_steps; /* that binding_next() took for the transaction at hand */
-    int64_t triggers_added;   /* by the transaction at hand; negative if it removes more */
-    bool has_counted_recipes; /* it has: see deployments.counted */
-    uint32_t quick_checks;    /* of sources: see deployment/slow_checks.c */
-    struct heir_search heir_search;
-    struct bytes migrating; /* the lead of the migration whose transaction is at hand */
-    bool cancelling;        /* the triggers of a `cancel` function are running */
+    int passed;                 /* the latest error of txn_skip_rejected() */
+    struct script_steps *steps; /* of all runs, while one is explained; else NULL */
+    struct bytes migrating;     /* the lead of the migration that it belongs to */
 
-    bool awaits_recall; /* the current request or call is put off for a recall */
-    struct expiring expiring;
-    uint32_t container_delay_ms;
-
-    uint64_t turn;          /* counts the calls of resolver_turn() */
-    uint64_t calls_visited; /* in this turn, to find the versions that they use */
     /* Running totals. A limit on one transaction counts their growth. */
-    uint64_t runs, fuel;   /* of scripts */
-    uint64_t work;         /* `tx.work`: nodes of whole subtrees, and compiled sources */
-    uint64_t estimated_us; /* of steps and changes: resolver_estimated_us() */
-    struct backlog
-        unapplied; /* the cost of the transactions that are not applied yet, by zxid */
-    uint64_t batch_cost; /* of applying the open batch */
-    uint64_t slow_zxid;  /* see resolver_apply_is_slow() */
+    uint64_t runs, fuel; /* of scripts */
+    uint64_t work;       /* `tx.work`: nodes of whole subtrees, and compiled sources */
 };
+
+/* A subject's count for the current transaction. */
+struct txn_counter {
+    uint64_t txn_number;
+    int64_t value;
+};
+
+/* The value is 0 again after each txn_begin(). */
+static inline int64_t *txn_counter(const struct resolver *r, struct txn_counter *c)
+{
+    if (c->txn_number != r->txn_number) *c = (struct txn_counter){ r->txn_number, 0 };
+    return &c->value;
+}
 
 static inline void set_time(struct resolver *r, struct resolver_time time)
 {
@@ -181,7 +201,7 @@ static inline void set_time(struct resolver *r, struct resolver_time time)
  * committed, and it is tried again. */
 static inline bool is_put_off(const struct resolver *r)
 {
-    return tx_is_put_off(&r->tx) || r->awaits_recall;
+    return tx_is_put_off(&r->tx) || r->attempt.awaits_recall;
 }
 
 static inline uint64_t resolver_fuel(const struct resolver *r)
@@ -192,10 +212,18 @@ static inline uint64_t resolver_fuel(const struct resolver *r)
 /* Before a request or an item of work. `user` may be NULL. */
 static inline void resolver_begin_step(struct resolver *r, struct user_usage *user)
 {
-    r->step_user = user;
+    r->stage.step_user = user;
     work_estimate(r, 1, 0);
     r->prefetches.user = (uintptr_t) user;
 }
+
+/* state.c: the shared state. It is set up before the subjects, and cleared and freed after them. */
+void shared_state_init(struct resolver *r, const struct resolver_config *config,
+                       struct machine *m);
+void shared_state_start(struct resolver *r, uint64_t now_ms); /* when the term begins */
+void shared_state_clear(struct resolver *r);                  /* when it ends */
+void shared_state_fini(struct resolver *r);
+void script_result_fini(struct script_result *out);
 
 /* write_gate.c */
 void write_gate_update(struct resolver *r);
@@ -204,6 +232,7 @@ void write_gate_charge(struct resolver *r, uint64_t cells, uint64_t bytes);
 bool write_gate_flush_is_behind(const struct resolver *r);
 
 /* open_batch.c */
+void batch_clear(struct open_batch *b);
 void batch_times_set(struct resolver *r);
 void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max);
 /* Around work that can be done again later, and has been put off so many times. try_end() is
@@ -230,7 +259,7 @@ void txn_refuse_script(struct resolver *r, const struct asker *a);
 /* The same, stored nowhere: for what is no answer to (session, seq) itself. */
 void txn_refuse_unstored(struct resolver *r, const struct asker *a, int code,
                          struct bytes detail);
-/* True: `withholds_error` is set, and the error is now in r->withheld. */
+/* True: r->withheld is enabled, and now holds the error. */
 bool txn_withhold(struct resolver *r, const struct result *error, struct bytes detail,
                   bool is_skipped);
 void txn_refuse_withheld(struct resolver *r, const struct asker *a);

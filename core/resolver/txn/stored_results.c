@@ -86,10 +86,11 @@ bool result_awaits_room(struct resolver *r, const struct asker *a, size_t len)
 static enum session_read_end results_read(struct resolver *r, const struct session *s,
                                           uint64_t *through, struct bytes except)
 {
-    const enum session_read_end end = session_read_results(
-        &r->pending.view, s, through, except, r->trying ? &r->io_budget : NULL);
+    const enum session_read_end end =
+        session_read_results(&r->pending.view, s, through, except,
+                             r->attempt.is_active ? &r->attempt.io_budget : NULL);
 
-    if (end == SESSION_READ_GAVE_WAY) r->io_budget.gave_way = true;
+    if (end == SESSION_READ_GAVE_WAY) r->attempt.io_budget.gave_way = true;
     return end;
 }
 
@@ -97,7 +98,7 @@ static enum session_read_end results_read(struct resolver *r, const struct sessi
 static void commit_part(struct resolver *r)
 {
     (void) txn_commit(r, &(struct asker){ 0 }, TXN_FINAL, (struct bytes){ 0 });
-    r->io_budget.gave_way = true;
+    r->attempt.io_budget.gave_way = true;
 }
 
 bool results_give_way(struct resolver *r, const struct session *s, struct asker *a)
@@ -138,6 +139,6 @@ void ack_resolve(struct resolver *r, const struct asker *a, const struct request
     txn_begin(r, 0, 1);
     if (s.counted || end == SESSION_READ_ALL)
         session_ack(&r->tx, a->session, through, q->except);
-    if (through < q->target_seq && r->trying) commit_part(r);
+    if (through < q->target_seq && r->attempt.is_active) commit_part(r);
     else txn_answer(r, &unstored, &(struct result){ .index = -1 });
 }

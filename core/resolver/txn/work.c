@@ -17,8 +17,8 @@ static enum step_result run_first(struct work_source *source)
     struct work_queue *q = CONTAINER_OF(source, struct work_queue, source);
     struct resolver *r = q->r;
 
-    if (r->holds_background && q->kind >= WORK_SESSION_EXPIRY)
-        list_splice(&r->work_lists.put_off, &q->items);
+    if (r->stage.holds_background && q->kind >= WORK_SESSION_EXPIRY)
+        list_splice(&r->stage.put_off, &q->items);
     if (list_empty(&q->items)) return STEP_DONE;
     struct work_item *w = LIST_FIRST(&q->items, struct work_item, link);
 
@@ -32,7 +32,7 @@ static struct work_queue *queue_of(struct resolver *r, struct user_usage *user,
                                    enum work_kind kind)
 {
     struct work_queue *q =
-        user == NULL ? &r->work_lists.queues[kind]
+        user == NULL ? &r->stage.queues[kind]
                      : &CONTAINER_OF(user, struct leader_user, usage)->queues[kind];
 
     if (q->r != NULL) return q;
@@ -73,7 +73,7 @@ void work_add(struct resolver *r, struct work_item *w, struct user_usage *user,
 void work_put_off(struct resolver *r, struct work_item *w, bool awaits_recall)
 {
     work_remove(w);
-    list_push(awaits_recall ? &r->work_lists.recalling : &r->work_lists.put_off, &w->link);
+    list_push(awaits_recall ? &r->stage.recalling : &r->stage.put_off, &w->link);
 }
 
 void work_resume(struct resolver *r, struct list *put_off)
@@ -82,11 +82,33 @@ void work_resume(struct resolver *r, struct list *put_off)
         work_continue(r, LIST_FIRST(put_off, struct work_item, link));
 }
 
-void work_lists_init(struct work_lists *all)
+static uint64_t estimated_clock(void *ctx)
 {
-    *all = (struct work_lists){ 0 };
-    list_init(&all->put_off);
-    list_init(&all->recalling);
+    const struct resolver *r = ctx;
+
+    return r->now_ms * 1000 + resolver_estimated_us(r);
+}
+
+static void own_scheduler_reset(struct resolver *r)
+{
+    if (!r->stage.owns_scheduler) return;
+    scheduler_free(r->scheduler);
+    r->scheduler =
+        scheduler_new(&(struct scheduler_config){ .ctx = r, .now_us = estimated_clock });
+}
+
+void leader_stage_init(struct resolver *r, struct scheduler *scheduler)
+{
+    r->stage = (struct leader_stage){ .owns_scheduler = scheduler == NULL };
+    list_init(&r->stage.put_off);
+    list_init(&r->stage.recalling);
+    r->scheduler = scheduler;
+    own_scheduler_reset(r);
+}
+
+void leader_stage_fini(struct resolver *r)
+{
+    if (r->stage.owns_scheduler) scheduler_free(r->scheduler);
 }
 
 static void queues_cancel(struct resolver *r, struct work_queue queues[WORK_KINDS])
@@ -105,23 +127,24 @@ static void ledger_cancel(struct resolver *r, struct user_ledger *ledger)
     }
 }
 
-void work_lists_clear(struct resolver *r)
+void leader_stage_clear(struct resolver *r)
 {
-    CHECK(list_empty(&r->work_lists.put_off) && list_empty(&r->work_lists.recalling));
-    queues_cancel(r, r->work_lists.queues);
-    ledger_cancel(r, &r->usage);
-    ledger_cancel(r, &r->foreign_usage);
+    CHECK(list_empty(&r->stage.put_off) && list_empty(&r->stage.recalling));
+    queues_cancel(r, r->stage.queues);
+    ledger_cancel(r, &r->ledgers.usage);
+    ledger_cancel(r, &r->ledgers.foreign_usage);
     scheduler_begin(r->scheduler,
                     STAGE_LEADER); /* or the stage could seem to wait for ever */
+    own_scheduler_reset(r);
 }
 
 /* Rough prices are enough, because only the order of simulated work depends on them. */
 void work_estimate(struct resolver *r, uint64_t cells, uint64_t bytes)
 {
-    r->estimated_us += 5 * cells + bytes / 1024;
+    r->stage.estimated_us += 5 * cells + bytes / 1024;
 }
 
 uint64_t resolver_estimated_us(const struct resolver *r)
 {
-    return r->fuel / FUEL_OF_A_US + r->estimated_us + kv_took_us(&r->pending.view);
+    return r->fuel / FUEL_OF_A_US + r->stage.estimated_us + kv_took_us(&r->pending.view);
 }

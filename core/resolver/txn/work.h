@@ -48,14 +48,21 @@ struct leader_user {
     struct work_queue queues[WORK_KINDS];
 };
 
-struct work_lists {
+/* The leader's stage of the scheduler. */
+struct leader_stage {
     struct work_queue queues[WORK_KINDS]; /* without a user */
     struct list put_off, recalling;
+    struct user_usage *step_user;          /* of the current step; may be NULL */
+    bool holds_background, is_interrupted; /* of resolver_run() */
+    bool owns_scheduler;
+    uint64_t estimated_us; /* of steps and changes: resolver_estimated_us() */
 };
 
-void work_lists_init(struct work_lists *all);
+/* `scheduler` is borrowed. NULL: the stage creates one that runs on resolver_estimated_us(). */
+void leader_stage_init(struct resolver *r, struct scheduler *scheduler);
 /* When the term ends, after every item has been removed. */
-void work_lists_clear(struct resolver *r);
+void leader_stage_clear(struct resolver *r);
+void leader_stage_fini(struct resolver *r);
 
 void work_init(struct work_item *w, void (*step)(struct resolver *r, struct work_item *w));
 /* Appends the item to a queue of `user`, which may be NULL. An item that is in a list stays there. */

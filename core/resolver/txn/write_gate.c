@@ -20,7 +20,8 @@ static uint64_t unflushed_bytes(const struct resolver *r)
 
 bool write_gate_flush_is_behind(const struct resolver *r)
 {
-    return unflushed_bytes(r) >= r->unflushed_bytes_max / (r->full ? FULL_DISK_DIVISOR : 1);
+    return unflushed_bytes(r) >=
+           r->gate.unflushed_bytes_max / (r->full ? FULL_DISK_DIVISOR : 1);
 }
 
 static uint64_t max_of(uint64_t a, uint64_t b)
@@ -33,8 +34,8 @@ void write_gate_update(struct resolver *r)
 {
     const uint64_t cells = r->machine->applied->count + r->pending.count;
     const uint64_t unflushed = max_of(unflushed_bytes(r), cells * BYTES_OF_A_CELL);
-    const uint64_t multiple = max_of(unflushed / r->unflushed_bytes_max,
-                                     backlog_size(&r->unapplied) / UNAPPLIED_COST_MAX);
+    const uint64_t multiple = max_of(unflushed / r->gate.unflushed_bytes_max,
+                                     backlog_size(&r->gate.unapplied) / UNAPPLIED_COST_MAX);
 
     scheduler_set_gate(r->scheduler,
                        max_of(multiple, r->full && write_gate_flush_is_behind(r)), 1);

@@ -605,7 +605,7 @@ uint64_t cluster_waiting_calls(const char *user)
     for (uint32_t i = 0; i < options.servers; i++) {
         const struct resolver *r = replica_resolver(server_at(i)->replica);
 
-        LIST_EACH(at, &r->usage.all)
+        LIST_EACH(at, &r->ledgers.usage.all)
         {
             const struct user_usage *u = CONTAINER_OF(at, struct user_usage, member);
 
@@ -635,8 +635,9 @@ uint64_t cluster_waiting_bytes(const char *user)
 
     for (uint32_t i = 0; i < options.servers; i++) {
         const struct resolver *r = replica_resolver(server_at(i)->replica);
-        const uint64_t kept = r->calls->kept_bytes - kept_by_others(&r->usage, user) -
-                              kept_by_others(&r->foreign_usage, user);
+        const uint64_t kept = r->calls->kept_bytes -
+                              kept_by_others(&r->ledgers.usage, user) -
+                              kept_by_others(&r->ledgers.foreign_usage, user);
 
         if (kept > bytes) bytes = kept;
     }

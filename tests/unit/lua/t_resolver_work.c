@@ -407,7 +407,7 @@ static void expect_pause_until_the_flush(void)
 
     OK(written > 0 && written < LARGE_PARENTS);
     IS(children_after_a_second(), written);
-    t.resolver->unflushed_bytes_max = SIZE_MAX;
+    t.resolver->gate.unflushed_bytes_max = SIZE_MAX;
     IS(children_after_a_second(), LARGE_PARENTS);
 }
 
@@ -421,7 +421,7 @@ static void woken_calls_that_have_changed_much_wait_for_the_flush(void)
                        "  tx:create('/p' .. i .. '/child') end }"),
        0);
     for (int i = 0; i < LARGE_PARENTS; i++) start_call(session, "r", "f");
-    t.resolver->unflushed_bytes_max = t.store.bytes / 2;
+    t.resolver->gate.unflushed_bytes_max = t.store.bytes / 2;
     create("/go", "");
     expect_pause_until_the_flush();
     end();
@@ -435,7 +435,7 @@ static void timers_that_have_changed_much_wait_for_the_flush(void)
                        "  _g = function(tx, i) tx:create('/p' .. i .. '/child') end }"),
        0);
     IS(answer(start_call(session, "r", "f"))->code, 0);
-    t.resolver->unflushed_bytes_max = t.store.bytes / 2;
+    t.resolver->gate.unflushed_bytes_max = t.store.bytes / 2;
     expect_pause_until_the_flush();
     end();
 }
@@ -445,7 +445,7 @@ static void a_migration_that_has_changed_much_waits_for_the_flush(void)
 {
     begin_with_large_parents();
     IS(put_source("r", "return { n = 1 }"), 0);
-    t.resolver->unflushed_bytes_max = t.store.bytes / 2;
+    t.resolver->gate.unflushed_bytes_max = t.store.bytes / 2;
     IS(put_source("r", "return { on = { { version = 2, migrate = '_m' } },\n"
                        "  _m = function(tx, e) local i = e.at or 1\n"
                        "    for _ = 1, 5e5 do end\n"

@@ -125,7 +125,7 @@ static void run_for_10_ms(struct scripts *s, const struct script_call *call, str
                           struct script_result *out)
 {
     work_clock.cpu_ms += 10;
-    t.resolver->estimated_us += 10000;
+    t.resolver->stage.estimated_us += 10000;
     run_script(s, call, tx, out);
 }
 

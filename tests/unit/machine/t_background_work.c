@@ -220,7 +220,7 @@ static void the_answers_of_a_session_span_batches(void)
     const uint64_t close = rig_close(&g, a);
     int expired = 0;
 
-    OK(g.resolver->txns.len < BATCH_START_MAX + TXN_SMALL_BYTES_MAX);
+    OK(g.resolver->batch.txns.len < BATCH_START_MAX + TXN_SMALL_BYTES_MAX);
     OK(resolver_stats(g.resolver).behind);
     for (int i = 0; i < 100 && resolver_stats(g.resolver).behind; i++) pass(10);
     for (uint64_t tag = first; tag < close; tag++)

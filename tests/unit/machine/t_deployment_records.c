@@ -93,15 +93,15 @@ static void a_new_leader_pins_inherited_versions_for_a_minute_if_it_has_sessions
     create("/n", ""); /* so that the new leader's clock does not begin at 0 */
     trial_new_leader(&t);
     struct resolver *r = t.resolver;
-    const uint64_t inherited = r->zxid_inherited, clock_ms = r->clock_ms;
+    const uint64_t inherited = r->zxid_inherited, clock_ms = r->clock.ms;
 
     OK(version_is_pinned(r, name, inherited, UINT64_MAX));
     OK(!version_is_pinned(r, name, inherited + 1, UINT64_MAX));
     for (uint64_t ms = 59999; ms <= 60000; ms++) {
-        r->clock_ms = r->clock_base_ms + ms;
+        r->clock.ms = r->clock.base_ms + ms;
         IS(version_is_pinned(r, name, inherited, UINT64_MAX), ms < 60000);
     }
-    r->clock_ms = clock_ms;
+    r->clock.ms = clock_ms;
     trial_end(&t, session);
     OK(r->sessions->renewals.loaded && !version_is_pinned(r, name, inherited, UINT64_MAX));
     r->sessions->renewals.loaded = false;
@@ -161,7 +161,7 @@ static void a_timer_sleeps_until_the_earliest_of_its_schedules_and_a_look_costs_
        0);
     for (int i = 0; i < 20; i++) {
         trial_advance(&t, 1000);
-        const uint64_t now_ms = (uint64_t) t.resolver->time_ms;
+        const uint64_t now_ms = (uint64_t) t.resolver->batch.time_ms;
         const uint64_t five = now_ms / 5000 * 5000 + 5000,
                        seven = now_ms / 7000 * 7000 + 7000;
 
@@ -193,7 +193,7 @@ static void a_timer_looks_again_every_50_ms_while_its_recipe_migrates(void)
     work_remove(
         &LIST_FIRST(&t.resolver->deployments->leads.by_age, struct lead, by_age)->work);
     resolver_tick(t.resolver, t.now);
-    IS(scheduled("r")->due.ms, t.resolver->time_ms + 50);
+    IS(scheduled("r")->due.ms, t.resolver->batch.time_ms + 50);
     trial_new_leader(&t);
     finish_migration("r", "/end");
     end();

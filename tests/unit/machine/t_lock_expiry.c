@@ -1,6 +1,7 @@
 /* t_lock_expiry.c -- the deadlines of locks pass a backlog of other expiries (expiring.h).
  *
  * Method: the test takes the steps itself, so that no scheduler decides the order. */
+#include "core/resolver/expiring.h"
 #include "core/resolver/txn/state.h"
 #include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
@@ -66,7 +67,7 @@ static void step_locks_after(uint64_t ms)
     g.now.now_ms += ms;
     resolver_turn(g.resolver);
     resolver_poll(g.resolver, g.now);
-    work_remove(&g.resolver->expiring.work[EXPIRY_ALL]);
+    work_remove(&g.resolver->expiring->work[EXPIRY_ALL]);
     resolver_run(g.resolver, g.now, false);
     while (rig_take(&g)) rig_apply(&g);
     OK(rig_exists(&g, "/a0"));
@@ -128,7 +129,7 @@ static void released_leases_do_not_pile_up_in_memory(void)
         rig_delete(&g, (struct rig_id){ session, ++seq }, path);
         rig_settle(&g);
     }
-    OK(g.resolver->expiring.locks.count <= 2);
+    OK(g.resolver->expiring->locks.count <= 2);
 }
 
 int main(void)

@@ -54,7 +54,7 @@ static void create_containers(int count, int tops, int top_kb)
         IS(answer(send_wants(wants, 2))->code, 0);
         create(formatted("%s/x", path), "x");
     }
-    t.resolver->unflushed_bytes_max = SIZE_MAX; /* the trial never flushes */
+    t.resolver->gate.unflushed_bytes_max = SIZE_MAX; /* the trial never flushes */
     for (int i = 0; i < tops; i++)
         run(formatted("tx:set('/top%d', ('x'):rep(1000):rep(%d))", i, top_kb));
     IS(put_source("r", OLD), 0);

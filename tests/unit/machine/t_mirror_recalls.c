@@ -194,13 +194,13 @@ static void no_lease_is_granted_until_a_paused_expiry_has_had_its_turn(void)
     rig_settle(&g);
     lease();
     pass(300);
-    g.resolver->unflushed_bytes_max = 1; /* shuts the write gate */
+    g.resolver->gate.unflushed_bytes_max = 1; /* shuts the write gate */
     acknowledge();
     for (int i = 0; i < 20; i++) {
         OK(!is_granted("/m") && rig_exists(&g, "/m/e"));
         pass(20);
     }
-    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    g.resolver->gate.unflushed_bytes_max = SIZE_MAX;
     pass(20);
     OK(!rig_exists(&g, "/m/e"));
     lease();

@@ -31,7 +31,7 @@ static void begin_with_recipe(const char *functions)
 
 static struct user_usage *usage_of(const char *name)
 {
-    return user_ledger_entry(&t.resolver->usage, bytes_str(name));
+    return user_ledger_entry(&t.resolver->ledgers.usage, bytes_str(name));
 }
 
 /* Returns how many of `count` calls wait. */

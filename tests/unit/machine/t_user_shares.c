@@ -193,11 +193,11 @@ static void held_requests_wait_for_the_flush_too(void)
     put_large_parents();
     const uint64_t session = rig_open(&g);
 
-    g.resolver->unflushed_bytes_max = g.store.bytes / 2;
+    g.resolver->gate.unflushed_bytes_max = g.store.bytes / 2;
     for (int i = LARGE_PARENTS - 1; i >= 0; i--)
         rig_create(&g, (struct rig_id){ session, 1 + (uint64_t) i }, child_of(i), 0);
     OK(children_of_large_parents() < LARGE_PARENTS);
-    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    g.resolver->gate.unflushed_bytes_max = SIZE_MAX;
     IS(children_of_large_parents(), LARGE_PARENTS);
     end();
 }
@@ -213,10 +213,10 @@ static void expiries_that_have_changed_much_wait_for_the_flush(void)
 
         IS(code_of(rig_want(&g, (struct rig_id){ 0 }, &w)), 0);
     }
-    g.resolver->unflushed_bytes_max = g.store.bytes / 2;
+    g.resolver->gate.unflushed_bytes_max = g.store.bytes / 2;
     for (int i = 0; i < 15; i++) (void) children_of_large_parents();
     OK(children_of_large_parents() >= LARGE_PARENTS / 2);
-    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    g.resolver->gate.unflushed_bytes_max = SIZE_MAX;
     IS(children_of_large_parents(), 0);
     end();
 }
@@ -232,10 +232,10 @@ static void session_ends_that_have_changed_much_wait_for_the_flush(void)
         IS(code_of(rig_create(&g, id, child_of(i), TX_EPHEMERAL)), 0);
         rig_pass(&g, 100); /* so that each session expires in another tick */
     }
-    g.resolver->unflushed_bytes_max = g.store.bytes / 2;
+    g.resolver->gate.unflushed_bytes_max = g.store.bytes / 2;
     for (int i = 0; i < 60; i++) (void) children_of_large_parents();
     OK(children_of_large_parents() >= LARGE_PARENTS / 2);
-    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    g.resolver->gate.unflushed_bytes_max = SIZE_MAX;
     IS(children_of_large_parents(), 0);
     end();
 }
@@ -254,7 +254,7 @@ static void other_users_sessions_expire_while_a_users_ends_wait_for_the_flush(vo
     g.by = OTHER;
     IS(code_of(rig_create(&g, (struct rig_id){ rig_open(&g), 1 }, "/held", TX_EPHEMERAL)),
        0);
-    g.resolver->unflushed_bytes_max = g.store.bytes / 2;
+    g.resolver->gate.unflushed_bytes_max = g.store.bytes / 2;
     for (int i = 0; i < 70; i++) (void) children_of_large_parents();
     OK(children_of_large_parents() > 0 && !rig_exists(&g, "/held"));
     end();

@@ -8,6 +8,8 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/jute/jute.h"
+#include "core/jute/stored_acl.h"
+#include "core/resolver/expiring.h"
 #include "core/resolver/inside.h"
 #include "core/tree/path.h"
 #include "tests/lib/machine/resolver_one.h"
@@ -281,7 +283,7 @@ static void the_leader_shortens_the_delay_only_of_empty_containers(void)
     struct want lease = want_of(WANT_CREATE_AS, "/lease", NOBODY);
 
     begin_as_admin();
-    g.resolver->container_delay_ms = 500;
+    g.resolver->expiring->container_delay_ms = 500;
     lease.ttl_ms = 5000;
     IS(send(&lease, 1)->code, 0);
     IS(create("/box", NOBODY, TX_CONTAINER) + create("/unused", NOBODY, TX_CONTAINER), 0);

@@ -310,10 +310,10 @@ static void all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_nee
 static void a_former_leader_no_longer_waits_for_its_expensive_requests(void)
 {
     pile_up_expensive_requests();
-    OK(backlog_size(&trio_replica(t, 1)->resolver->unapplied) >= UNAPPLIED_COST_MAX);
+    OK(backlog_size(&trio_replica(t, 1)->resolver->gate.unapplied) >= UNAPPLIED_COST_MAX);
     t->cut = node_bit(1);
     trio_pass(t, 2000);
-    IS(backlog_size(&trio_replica(t, 1)->resolver->unapplied), 0);
+    IS(backlog_size(&trio_replica(t, 1)->resolver->gate.unapplied), 0);
     end();
 }
 
@@ -346,7 +346,7 @@ static void who_changes_large_nodes_waits_for_the_flush_and_others_do_not(void)
     r->permissions.mode = ACCESS_OPEN;
     trio_write(t, 1, "/large", bytes_of(data, sizeof data));
     r->permissions.mode = ACCESS_CLOSED;
-    r->unflushed_bytes_max = PARENT_BYTES;
+    r->gate.unflushed_bytes_max = PARENT_BYTES;
     IS(code(create_child_as(BUSY_KEY, "/large/1")), 0);
     uint64_t paused = create_child_as(BUSY_KEY, "/large/2");
 
@@ -361,7 +361,7 @@ static void who_changes_large_nodes_waits_for_the_flush_and_others_do_not(void)
     trio_pass(t, 500);
     IS(count(paused), 0);
     OK(!replica_again(trio_replica(t, 1)));
-    r->unflushed_bytes_max = SIZE_MAX;
+    r->gate.unflushed_bytes_max = SIZE_MAX;
     trio_pass(t, TICK_MS);
     IS(code(paused), 0);
     end();
