@@ -1,6 +1,6 @@
 #include "core/replica/mirror_leases.h"
 
-#include "core/resolver/mirror_recalls.h"
+#include "core/resolver/mirrors/mirror_recalls.h"
 #include "core/replica/internal.h"
 
 void mirror_leases_init(struct replica *r)

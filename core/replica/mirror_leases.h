@@ -1,4 +1,4 @@
-/* mirror_leases.h -- carries recalls from the leader (core/resolver/mirror_recalls.h) to
+/* mirror_leases.h -- carries recalls from the leader (core/resolver/mirrors/mirror_recalls.h) to
  * the servers that hold leases (core/machine/mirror_holders.h), and their acknowledgements back. Requests for
  * leases travel with strong reads (reads.c). Internal to core/replica.
  *

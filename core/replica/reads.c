@@ -18,7 +18,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/resolver/mirror_recalls.h"
+#include "core/resolver/mirrors/mirror_recalls.h"
 #include "core/replica/internal.h"
 #include "core/session/session.h"
 

@@ -4,7 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/resolver/mirror_recalls.h"
+#include "core/resolver/mirrors/mirror_recalls.h"
 #include "core/paxos/members.h"
 #include "core/replica/early_learning.h"
 #include "core/replica/internal.h"

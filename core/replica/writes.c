@@ -4,7 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/machine/request.h"
 #include "core/replica/internal.h"
 

@@ -11,7 +11,7 @@
 #include "core/resolver/expiring.h"
 #include "core/resolver/inside.h"
 #include "core/resolver/locks/table.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
 

@@ -5,7 +5,7 @@
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/deployment/recipe_ownership.h"
 #include "core/resolver/inside.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/sessions/session_fence.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"

@@ -10,7 +10,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
-#include "core/resolver/background.h"
+#include "core/resolver/txn/background.h"
 #include "core/server/net/clock.h"
 #include "core/server/peers/keepalive.h"
 #include "lua/sandbox/preempt.h"

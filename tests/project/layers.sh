@@ -77,6 +77,10 @@ core/archive core/server/admin core/server/clients/msgpack core/server/clients/z
 
 pure="core/base core/paxos core/kv core/tree core/session core/access core/machine core/resolver core/backup core/watch \
 core/scheduler core/replica core/client/protocol core/jute core/health"
+# The only headers of the resolver that other layers may include.
+resolver_public="core/resolver/resolver.h core/resolver/inspect.h core/resolver/wait_probe.h \
+core/resolver/reachable_members.h core/resolver/txn/background.h core/resolver/txn/rejected_request.h \
+core/resolver/mirrors/mirror_recalls.h core/resolver/timer_failures.h core/resolver/locks/locks.h"
 . tests/lib/tap.sh
 
 # Prints each #include in a directory that the table does not allow.
@@ -85,10 +89,14 @@ violations() {
         echo "$1 is not in the table: add it to tests/project/layers.sh"
         return
     }
-    find "$1" -maxdepth 1 -name '*.[ch]' -exec awk -F '"' -v may=" core/base $1 $may " '
+    find "$1" -maxdepth 1 -name '*.[ch]' -exec awk -F '"' -v may=" core/base $1 $may " \
+        -v public=" $resolver_public " '
         /^#include "/ {
             directory = $2
-            if (!sub(/\/[^\/]*$/, "", directory) || !index(may, " " directory " ")) print FILENAME " includes " $2
+            if (!sub(/\/[^\/]*$/, "", directory)) directory = "(none)"
+            if (directory ~ /^core\/resolver/ && FILENAME !~ /^core\/resolver/)
+                directory = index(public, " " $2 " ") ? "core/resolver" : "(private)"
+            if (!index(may, " " directory " ")) print FILENAME " includes " $2
         }' {} +
 }
 
@@ -110,9 +118,9 @@ finds_nothing "order, shares and watches of clients know of no wire's library" \
     "$(grep -n '#include <msgpack' core/server/clients/*.[ch])"
 finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
-finds_nothing "the resolver's subjects take only public headers from its top directory" \
+finds_nothing "the resolver's subjects take only resolver.h and expiring.h from its top directory" \
     "$(grep -nE '#include "core/resolver/[a-z_]*\.h' core/resolver/*/*.[ch] |
-        grep -vE '/(resolver|background|expiring|locks|mirror_recalls|rejected_request|timer_failures)\.h"')"
+        grep -vE '/(resolver|expiring|timer_failures)\.h"')"
 finds_nothing "the modules of core/server/clients form no include cycle" \
     "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |
         sed 's|.*/\(.*\)\.[ch]:.*/\(.*\)\.h"|\1 \2|' | tsort 2>&1 >/dev/null)"

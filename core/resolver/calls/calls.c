@@ -7,7 +7,7 @@
 #include "core/resolver/calls/parked.h"
 #include "core/resolver/calls/queue_entries.h"
 #include "core/resolver/calls/runs.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
 #include "core/tree/lock_delay.h"

@@ -7,7 +7,7 @@
 #include "core/base/hash.h"
 #include "core/resolver/calls/account.h"
 #include "core/resolver/calls/call_records.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
 

@@ -6,7 +6,7 @@
 #define CORE_RESOLVER_LOCKS_TABLE_H
 
 #include "core/resolver/calls/calls.h"
-#include "core/resolver/locks.h"
+#include "core/resolver/locks/locks.h"
 
 enum {
     LOCKS_BYTES_MAX = LIMIT(

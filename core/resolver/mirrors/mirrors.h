@@ -1,9 +1,9 @@
 /* mirrors.h -- the leader's state of mirror leases, and what the other subjects need of it.
- * ../mirror_recalls.h has the invariants. */
+ * mirror_recalls.h has the invariants. */
 #ifndef CORE_RESOLVER_MIRRORS_MIRRORS_H
 #define CORE_RESOLVER_MIRRORS_MIRRORS_H
 
-#include "core/resolver/mirror_recalls.h"
+#include "core/resolver/mirrors/mirror_recalls.h"
 #include "core/resolver/txn/state.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include "core/base/errors.h"
 #include "core/machine/later.h"
 #include "core/machine/later_share.h"
-#include "core/resolver/background.h"
+#include "core/resolver/txn/background.h"
 #include "core/resolver/triggers/triggers.h"
 #include "core/tree/path.h"
 

@@ -8,7 +8,7 @@
 #include "core/base/hash.h"
 #include "core/machine/later.h"
 #include "core/machine/migration_state.h"
-#include "core/resolver/background.h"
+#include "core/resolver/txn/background.h"
 #include "core/resolver/triggers/triggers.h"
 #include "core/resolver/txn/shares.h"
 #include "core/tree/path.h"

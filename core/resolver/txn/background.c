@@ -1,4 +1,4 @@
-#include "core/resolver/background.h"
+#include "core/resolver/txn/background.h"
 
 #include <stdio.h>
 

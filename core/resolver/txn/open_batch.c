@@ -1,6 +1,6 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/txn/state.h"
 #include "core/session/session.h"
 #include "core/tree/tx_meter.h"

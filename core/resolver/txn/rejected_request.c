@@ -1,4 +1,4 @@
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 
 #include "core/resolver/txn/state.h"
 #include "core/session/session.h"

@@ -9,7 +9,7 @@
 #include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/machine/request.h"
-#include "core/resolver/background.h"
+#include "core/resolver/txn/background.h"
 #include "core/resolver/resolver.h"
 #include "core/resolver/txn/work.h"
 #include "core/machine/result.h"

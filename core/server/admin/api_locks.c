@@ -1,6 +1,6 @@
 #include "core/server/admin/api_locks.h"
 
-#include "core/resolver/locks.h"
+#include "core/resolver/locks/locks.h"
 #include "core/server/admin/api_fields.h"
 #include "core/server/admin/api_list.h"
 #include "core/server/admin/api_sessions.h"

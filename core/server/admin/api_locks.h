@@ -1,4 +1,4 @@
-/* api_locks.h -- the routes that show the leader's table of locks (core/resolver/locks.h). */
+/* api_locks.h -- the routes that show the leader's table of locks (core/resolver/locks/locks.h). */
 #ifndef CORE_SERVER_ADMIN_API_LOCKS_H
 #define CORE_SERVER_ADMIN_API_LOCKS_H
 

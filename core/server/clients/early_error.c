@@ -4,7 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/server/clients/authenticate.h"
 
 void early_error_take(struct job *j, const struct request *r, int code, const char *why)

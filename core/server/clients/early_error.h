@@ -3,7 +3,7 @@
  *
  * The leader runs a session's writes in sequence-number order, so a missing write would
  * block the session forever. This server therefore sends a placeholder write that only
- * consumes the number (core/resolver/rejected_request.h), and then returns the
+ * consumes the number (core/resolver/txn/rejected_request.h), and then returns the
  * original error. If the placeholder fails, for example without a quorum, the client gets
  * that failure instead and retries. */
 #ifndef CORE_SERVER_CLIENTS_EARLY_ERROR_H

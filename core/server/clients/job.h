@@ -79,7 +79,7 @@ struct job {
     uint64_t age_ms;     /* LOCAL: how long the server has been without a leader */
     bool ends; /* its answer is the last that the connection hears: the wire says so */
     bool
-        abandons; /* WRITE, CALL: it only uses up its seq (core/resolver/rejected_request.h) */
+        abandons; /* WRITE, CALL: it only uses up its seq (core/resolver/txn/rejected_request.h) */
     bool wants_snapshot;  /* of its listing, if another page follows (listing_pages.h) */
     bool explains;        /* QUERIES: what a call would do */
     uint64_t renew;       /* READ: the session that it renews; 0 = none */

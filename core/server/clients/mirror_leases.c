@@ -5,7 +5,7 @@
 #include "core/base/errors.h"
 #include "core/base/escape.h"
 #include "core/base/log.h"
-#include "core/resolver/mirror_recalls.h"
+#include "core/resolver/mirrors/mirror_recalls.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/net/address.h"

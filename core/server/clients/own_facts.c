@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
-#include "core/resolver/background.h"
+#include "core/resolver/txn/background.h"
 #include "core/resolver/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"

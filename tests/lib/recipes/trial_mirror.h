@@ -3,7 +3,7 @@
 #define TESTS_LIB_RECIPES_TRIAL_MIRROR_H
 
 #include "core/resolver/inside.h"
-#include "core/resolver/mirror_recalls.h"
+#include "core/resolver/mirrors/mirror_recalls.h"
 #include "tests/lib/recipes/trial_deploy.h"
 
 static inline void lease_mirror(const char *path)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/errors.h"
-#include "core/resolver/locks.h"
+#include "core/resolver/locks/locks.h"
 #include "core/resolver/locks/fields.h"
 #include "core/rpc/rpc.h"
 #include "lua/host/host.h"

@@ -2,7 +2,7 @@
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/inside.h"
 #include "core/resolver/inspect.h"
-#include "core/resolver/mirror_recalls.h"
+#include "core/resolver/mirrors/mirror_recalls.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 #include "tests/lib/recipes/trial_mirror.h"

@@ -1,5 +1,5 @@
 /* t_call_copies.c -- the copies of resent waiting calls leave their server room for a release. */
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "tests/lib/machine/two_users_rig.h"
 
 static void the_copies_of_waiting_calls_leave_request_slots_free_too(void)

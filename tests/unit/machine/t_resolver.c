@@ -8,7 +8,7 @@
 #include "core/resolver/inside.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/session/session.h"
 #include "tests/lib/machine/resolver_one.h"
 

@@ -5,7 +5,7 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/resolver/inside.h"
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/session/session.h"
 #include "core/tree/tx_meter.h"
 #include "tests/lib/machine/resolver_one.h"

@@ -1,7 +1,7 @@
 #include "core/server/clients/msgpack/locks.h"
 
 #include "core/base/errors.h"
-#include "core/resolver/locks.h"
+#include "core/resolver/locks/locks.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/read_auth.h"

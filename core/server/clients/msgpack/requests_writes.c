@@ -1,6 +1,6 @@
 /* requests_writes.c -- builds the jobs for single-operation writes, and the parts that
  * all writes share. */
-#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/rejected_request.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/tree/tx.h"
 

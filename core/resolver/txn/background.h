@@ -5,8 +5,8 @@
  * on every leader. An item is skipped if its transaction cannot be committed, or if it has crashed
  * or stalled a server (core/machine/quarantine.h). The caller leaves it due, goes on with the other
  * items, and tries again after BACKGROUND_RETRY_MS. */
-#ifndef CORE_RESOLVER_BACKGROUND_H
-#define CORE_RESOLVER_BACKGROUND_H
+#ifndef CORE_RESOLVER_TXN_BACKGROUND_H
+#define CORE_RESOLVER_TXN_BACKGROUND_H
 
 #include "core/machine/quarantine.h"
 

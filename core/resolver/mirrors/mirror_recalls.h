@@ -11,8 +11,8 @@
  * L3 A new leader assumes that every member holds every lease.
  * L4 No lease is granted from the start of a recall until MIRROR_QUIET_MS after its end, and until
  *    the requests and calls that waited for it have had their turn. */
-#ifndef CORE_RESOLVER_MIRROR_RECALLS_H
-#define CORE_RESOLVER_MIRROR_RECALLS_H
+#ifndef CORE_RESOLVER_MIRRORS_MIRROR_RECALLS_H
+#define CORE_RESOLVER_MIRRORS_MIRROR_RECALLS_H
 
 #include "core/machine/mirror_subtrees.h"
 #include "core/machine/roster.h"

@@ -2,10 +2,10 @@
  *
  * The leader keeps this in memory, for the grants of every function that declares one. A *lock* here is
  * the path under which such grants are made, so it may also be an election or a queue. Statistics begin
- * with the leader's term. locks/README.md explains which deadlocks are certain. Call these functions
+ * with the leader's term. README.md explains which deadlocks are certain. Call these functions
  * between requests. Pure. */
-#ifndef CORE_RESOLVER_LOCKS_H
-#define CORE_RESOLVER_LOCKS_H
+#ifndef CORE_RESOLVER_LOCKS_LOCKS_H
+#define CORE_RESOLVER_LOCKS_LOCKS_H
 
 #include "core/base/bytes.h"
 

@@ -9,8 +9,8 @@
  * placeholder request with the same seq. The placeholder is a `multi` request with one
  * check: that no node exists at the empty path. An older leader rejects the placeholder,
  * which also unblocks the session. Pure. */
-#ifndef CORE_RESOLVER_REJECTED_REQUEST_H
-#define CORE_RESOLVER_REJECTED_REQUEST_H
+#ifndef CORE_RESOLVER_TXN_REJECTED_REQUEST_H
+#define CORE_RESOLVER_TXN_REJECTED_REQUEST_H
 
 #include "core/machine/request.h"
 
