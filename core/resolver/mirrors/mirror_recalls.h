@@ -1,5 +1,5 @@
 /* mirror_recalls.h -- the leader's record of mirror leases, and the recalls that precede a write.
- * README.md, "Linearizable mirrors", has the design and its proof.
+ * README.md has the design and its proof.
  *
  * The leader keeps one deadline for each subtree and server. core/replica/mirror_leases.h carries
  * the messages, and core/machine/mirror_holders.h tracks the clients of one server.
