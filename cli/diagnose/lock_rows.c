@@ -67,7 +67,7 @@ static uint32_t pack_parties(const struct merger *m, struct buf *out,
     return array_length(rpc_member(lock, name));
 }
 
-/* A crowd takes several requests, between which it may move. */
+/* A long list takes several requests, and may change between them. */
 static void pack_all_parties(struct merger *m, const msgpack_object *lock, const char *name,
                              const char *counter)
 {

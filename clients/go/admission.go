@@ -17,8 +17,8 @@ const (
 	reentrantLane = "reentrant " // a re-entrant call must not queue behind those that wait for its lock
 )
 
-// admission limits the acquisitions that wait. Its lanes keep a crowded path from
-// delaying the calls for other paths.
+// admission limits the acquisitions that wait. Its lanes keep a path with many waiters
+// from delaying the calls for other paths.
 type admission struct {
 	admitted int
 	lanes    map[string]*lane

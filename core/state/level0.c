@@ -12,7 +12,7 @@ static uint64_t excess_files(const struct rocks *r, size_t value_bytes)
     const uint64_t files = text == NULL ? 0 : strtoull(text, NULL, 10);
 
     rocksdb_free(text);
-    return files > LEVEL0_CROWDED_FILES ? files - LEVEL0_CROWDED_FILES : 0;
+    return files > LEVEL0_MANY_FILES ? files - LEVEL0_MANY_FILES : 0;
 }
 
 bool level0_wants_one_file(const struct rocks *r)

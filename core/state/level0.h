@@ -2,8 +2,8 @@
  *
  * Internal to core/state. A seek cannot pause between the files of level 0, and can load a large value
  * from each of them. RocksDB slows down ordinary writes when these files pile up, but not ingested
- * ones. So while level 0 is crowded, a flush with a large value writes only one file, and the next
- * flush waits. The write gate then pauses those who write much (core/scheduler/scheduler.h).
+ * ones. So while level 0 has many files, a flush with a large value writes only one file, and the
+ * next flush waits. The write gate then pauses those who write much (core/scheduler/scheduler.h).
  *
  * A flush of small values adds little to a seek, and does not delay the next one. */
 #ifndef CORE_STATE_LEVEL0_H
@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 enum {
-    LEVEL0_CROWDED_FILES = 32,
+    LEVEL0_MANY_FILES = 32,
     LEVEL0_LARGE_BYTES = 32 << 10,
     LEVEL0_DELAY_MS = 50, /* for each further file, after a value of 1 MiB */
     LEVEL0_DELAY_MS_MAX = 5000,

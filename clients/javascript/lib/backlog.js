@@ -2,8 +2,8 @@
  * Keeps the waiting calls that exceed a session's limit in the client.
  *
  * Invariants:
- *   1. A call is held back only behind a call that waits for the same thing, so a crowd at one lock never delays
- *      another lock or a release.
+ *   1. A call is held back only behind a call that waits for the same thing, so the waiters of one lock never
+ *      delay another lock or a release.
  *   2. Later writes overtake a call only if it is known to wait. An application's own function may not wait at all.
  */
 'use strict'

@@ -16,7 +16,7 @@ const { after, retryDelay } = require('./time')
 
 const WINDOW = 2048
 const BYTES_PER_WINDOW_SLOT = 2048
-const CROWDED_RETRY_MS = 1000
+const CALL_LIMIT_RETRY_MS = 1000
 
 class Dispatcher {
   #owner
@@ -153,8 +153,8 @@ class Dispatcher {
   }
 
   #retry (request, error) {
-    const crowded = request instanceof Write && request.session.isCrowded
-    if (request instanceof Write && request.rejected(error, crowded)) {
+    const overCallLimit = request instanceof Write && request.session.isOverCallLimit
+    if (request instanceof Write && request.rejected(error, overCallLimit)) {
       this.#transmit(request)
       // After a lost copy, only the final response shows whether the write was applied.
       if (!request.unsure) request.fail(error)
@@ -163,7 +163,7 @@ class Dispatcher {
     } else {
       this.#delayed.add(request)
       this.#owner.stalled(request)
-      const pause = crowded ? CROWDED_RETRY_MS : retryDelay(error)
+      const pause = overCallLimit ? CALL_LIMIT_RETRY_MS : retryDelay(error)
       this.#owner.log('debug', 'retrying', { ...request.subject, cause: error.message, delayMs: Math.round(pause) })
       this.#cancelRetry ??= after(pause, () => this.#resendDelayed())
     }

@@ -134,9 +134,9 @@ class Write extends Request {
 
   /**
    * Records a retryable error, and returns true if the write is abandoned from now on.
-   * @param {boolean} crowded whether the session has more waiting calls than a server accepts
+   * @param {boolean} overCallLimit whether the session has more waiting calls than a server accepts
    */
-  rejected (error, crowded) {
+  rejected (error, overCallLimit) {
     if (!(error.code in RETRY_LIMIT_MS)) {
       this.unsure = true
       return false
@@ -145,16 +145,16 @@ class Write extends Request {
     const time = now()
     if (time - this.#lastRejectedAt >= REJECTION_GAP_MS) this.#rejectedAt = time
     this.#lastRejectedAt = time
-    if (this.abandonedFor || !this.#canAbandon || !this.#shouldAbandon(error, crowded)) return false
+    if (this.abandonedFor || !this.#canAbandon || !this.#shouldAbandon(error, overCallLimit)) return false
     this.abandonedFor = error
     return true
   }
 
   get #canAbandon () { return !this.insists && !this.method.startsWith('user.') } // those lack the option
 
-  #shouldAbandon (error, crowded) {
+  #shouldAbandon (error, overCallLimit) {
     if (error.details.persistent || this.withdrawn || now() + 200 >= this.waitUntil) return true
-    if (this.patient || (crowded && this.mayWait && error.code === 'busy')) return false
+    if (this.patient || (overCallLimit && this.mayWait && error.code === 'busy')) return false
     return now() - this.#rejectedAt >= RETRY_LIMIT_MS[error.code]
   }
 }

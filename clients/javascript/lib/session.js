@@ -48,7 +48,7 @@ class Session {
 
   get isInJeopardy () { return this.#deadline - now() < this.timeout / 2 }
 
-  get isCrowded () { return this.#open.size > WAITING_CALLS_MAX }
+  get isOverCallLimit () { return this.#open.size > WAITING_CALLS_MAX }
 
   checkDeadline () {
     if (!this.isAlive) this.#expire()

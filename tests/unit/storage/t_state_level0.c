@@ -75,7 +75,7 @@ static void a_crowded_level_gets_one_file_for_a_flush_with_large_values(void)
     IS(rocks_open(&rocks, dir, why, sizeof why), 0);
     rocksdb_set_options(rocks.db, 1, &name, &value, &error);
     OK(error == NULL);
-    for (int i = 0; i < 20 && level0_files() <= LEVEL0_CROWDED_FILES; i++) {
+    for (int i = 0; i < 20 && level0_files() <= LEVEL0_MANY_FILES; i++) {
         OK(!level0_delays_flush(&rocks.level0));
         write_directories(LEVEL0_LARGE_BYTES);
     }
@@ -92,7 +92,7 @@ static void a_crowded_level_gets_one_file_for_a_flush_with_large_values(void)
 
 static bool is_delayed_after(int excess, size_t value_bytes, uint64_t ms)
 {
-    faked_files = LEVEL0_CROWDED_FILES + excess;
+    faked_files = LEVEL0_MANY_FILES + excess;
     rocks.gathered.value_bytes_max = value_bytes;
     level0_note_flush(&rocks);
     now_ms += ms;

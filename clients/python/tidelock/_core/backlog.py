@@ -1,7 +1,7 @@
 """The writes that have no sequence number yet.
 
 A server lets a session keep 4,096 calls waiting, so further acquisitions stay in the client. Room
-is left for other locks than those with a crowd, and for blocks that need a second lock to finish.
+is left for locks that have few waiters, and for blocks that need a second lock to finish.
 """
 from __future__ import annotations
 

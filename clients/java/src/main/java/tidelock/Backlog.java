@@ -31,7 +31,7 @@ final class Backlog {
     private long inFlightBytes;
     private int waitingCalls;
 
-    /** The calls of one function on one path. A crowded line does not delay the others. */
+    /** The calls of one function on one path. A long line does not delay the others. */
     private static final class Line {
         final Set<Request> deferred = new LinkedHashSet<>();
         int active;
