@@ -185,7 +185,7 @@ static void leave_blocks(struct thread *t)
 {
     while (t->held > 0) {
         const struct bytes grant = buf_bytes(&t->grants[--t->held]);
-        struct reader name = packed_field(grant, BYTES_LIT("release"));
+        struct reader name = packed_field(grant, BYTES_LIT("release_with"));
         const struct request release = call_of(t, packed_text(&name), grant);
 
         rig_submit(&g, &release);
