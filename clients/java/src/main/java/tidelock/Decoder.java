@@ -11,11 +11,13 @@ import java.util.Map;
 import org.msgpack.core.MessageFormat;
 import org.msgpack.core.MessageIntegerOverflowException;
 import org.msgpack.core.MessageUnpacker;
+import org.msgpack.value.ValueType;
 
 /** Reads MessagePack as null, Boolean, Long, Double, String, byte[], List or Map. One thread uses it. */
 final class Decoder {
     private static final int PAYLOAD_BYTES_MAX = 64 << 20;
     private static final int SHORT_STRING_BYTES_MAX = 31;
+    private static final int RESULT_INDEX = 3;
 
     private final MessageUnpacker in;
     /** Responses repeat the same few keys, and decoding and hashing them would be most of the work. */
@@ -32,17 +34,41 @@ final class Decoder {
         return in.getTotalReadBytes();
     }
 
-    /** Blocks until a byte is buffered. Returns false at the end of the input. */
-    boolean hasNext() throws IOException {
-        return in.hasNext();
-    }
-
-    void skip(int bytes) throws IOException {
-        in.readPayloadAsReference(bytes);
-    }
-
     Object read() throws IOException {
         return value(Values.DEPTH_MAX);
+    }
+
+    /** Like {@link #read}, but gives the fields of a packed stat in a response's result their names. */
+    Object readMessage() throws IOException {
+        if (!nextIs(ValueType.ARRAY)) {
+            return read();
+        }
+        var elements = new ArrayList<Object>(RESULT_INDEX + 1);
+        for (int left = in.unpackArrayHeader(); left > 0; left--) {
+            boolean isResult = elements.size() == RESULT_INDEX && nextIs(ValueType.MAP);
+            elements.add(isResult ? map(Values.DEPTH_MAX, true) : read());
+        }
+        return elements;
+    }
+
+    private boolean nextIs(ValueType type) throws IOException {
+        return in.getNextFormat().getValueType() == type;
+    }
+
+    /** Reads a packed stat, or the map that a 0.4.0 server sends instead. */
+    private Object stat() throws IOException {
+        if (!nextIs(ValueType.ARRAY)) {
+            return read();
+        }
+        long[] numbers = new long[Stat.NAMES.size()];
+        for (int i = 0, size = in.unpackArrayHeader(); i < size; i++) {
+            if (i < numbers.length) {
+                numbers[i] = integer();
+            } else {
+                in.skipValue(); // a later server may add fields
+            }
+        }
+        return new Stat(numbers);
     }
 
     private Object value(int levels) throws IOException {
@@ -60,7 +86,7 @@ final class Decoder {
             case STRING -> textOrBytes(payload(in.unpackRawStringHeader()));
             case BINARY -> payload(in.unpackBinaryHeader());
             case ARRAY -> list(levels);
-            case MAP -> map(levels);
+            case MAP -> map(levels, false);
             case EXTENSION -> throw new IOException("received an unsupported MessagePack extension type");
         };
     }
@@ -82,13 +108,13 @@ final class Decoder {
         return elements;
     }
 
-    private Map<Object, Object> map(int levels) throws IOException {
+    private Map<Object, Object> map(int levels, boolean isResult) throws IOException {
         int size = in.unpackMapHeader();
         var members = new HashMap<Object, Object>(Math.min(size, 1024) * 2);
         for (int i = 0; i < size; i++) {
             Object key = in.getNextFormat() == MessageFormat.FIXSTR ? shortKey() : value(levels - 1);
             members.put(key instanceof byte[] bytes ? ByteBuffer.wrap(bytes.clone()) : String.valueOf(key),
-                    value(levels - 1));
+                    isResult && "stat".equals(key) ? stat() : value(levels - 1));
         }
         return members;
     }

@@ -105,7 +105,8 @@ final class Endpoints {
     }
 
     Map<String, Object> helloOptions(Target target) {
-        return Values.with(Values.with(Map.of("members", true), "cluster", cluster), "key", target.key());
+        Map<String, Object> always = Map.of("members", true, "packed_stat", true);
+        return Values.with(Values.with(always, "cluster", cluster), "key", target.key());
     }
 
     /** Rejects the response to hello unless it is from the cluster that this client first connected to. */

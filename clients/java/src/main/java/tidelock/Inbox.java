@@ -23,9 +23,6 @@ final class Inbox implements MessageBufferInput {
     private final IntConsumer onInput;
     private final Decoder in = new Decoder(MessagePack.newDefaultUnpacker(this));
     private final byte[] buffer = new byte[BUFFER_BYTES];
-    private int length;
-    /** The number of bytes that were received before those in the buffer. */
-    private long bytesBefore;
     private List<Received> batch = new ArrayList<>();
 
     record Received(List<?> message, int bytes) { }
@@ -43,8 +40,7 @@ final class Inbox implements MessageBufferInput {
     /** Adds the next message to the batch. */
     void decode() throws IOException {
         long before = in.bytesRead();
-        List<?> get = in.hasNext() ? matchGet((int) (before - bytesBefore)) : null;
-        if (!((get != null ? get : in.read()) instanceof List<?> message) || message.size() < 3) {
+        if (!(in.readMessage() instanceof List<?> message) || message.size() < 3) {
             throw new IOException("the peer does not use Tidelock's client protocol: check the port");
         }
         batch.add(new Received(message, (int) (in.bytesRead() - before)));
@@ -62,20 +58,9 @@ final class Inbox implements MessageBufferInput {
             throw new IOException("the server closed the connection");
         }
         onInput.accept(count);
-        bytesBefore += length;
-        length = count;
-        return MessageBuffer.wrap(buffer, 0, length);
+        return MessageBuffer.wrap(buffer, 0, count);
     }
 
     @Override
     public void close() { } // the connection owns the stream
-
-    private List<?> matchGet(int offset) throws IOException {
-        var response = new GetResponse(buffer, offset, length);
-        List<?> message = response.match();
-        if (message != null) {
-            in.skip(response.end() - offset);
-        }
-        return message;
-    }
 }

@@ -12,7 +12,7 @@ import java.util.Set;
  * members at most. This map therefore becomes a HashMap only when it is iterated, changed or serialized.
  */
 final class Stat extends AbstractMap<String, Object> implements Serializable {
-    /** The members, in the order in which servers send them. */
+    /** The members, in the order of a packed stat. */
     static final List<String> NAMES = List.of("czxid", "mzxid", "pzxid", "ctime", "mtime", "version", "cversion",
             "aversion", "ephemeralOwner", "dataLength", "numChildren", "ttl", "container");
     private static final Map<String, Integer> INDEXES = new HashMap<>();
