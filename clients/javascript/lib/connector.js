@@ -210,7 +210,7 @@ class Connector {
   async #hello (link) {
     const options = this.#helloOptions()
     const user = [options.key?.replace(/(\.[^.]*){2}$/, ''), this.#credentials.trust, this.address.startsWith('unix:')]
-    const hello = await link.ask('hello', PROTOCOL, { members: true, ...options })
+    const hello = await link.ask('hello', PROTOCOL, { members: true, packed_stat: true, ...options })
     this.#pin.accept(hello)
     link.origin = [...user, hello.founding, hello.recoveries]
     this.cluster = hello.cluster // detects an address that is reassigned to another cluster

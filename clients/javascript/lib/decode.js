@@ -2,9 +2,11 @@
 'use strict'
 
 const { DecodeError, Decoder } = require('@msgpack/msgpack')
-const { ResponseMatcher } = require('./matcher')
 
 const MESSAGE_BYTES_MAX = 64 << 20 // far above what a server sends
+// Copying and starting the library cost as much as a small message, so adjacent messages are decoded together. Copies
+// below this size share the memory of Node's pool anyway.
+const BATCH_BYTES = 4000
 const [UINT64, INT64, STR8, STR32] = [0xcf, 0xd3, 0xd9, 0xdb]
 
 // For the type bytes from 0xc4: the size of the length field, the fixed bytes after it, and the values per unit of
@@ -75,16 +77,17 @@ function merge (typed, raw) {
 
 const decoder = new Decoder()
 
-/** Decoded Buffers are views of a copy, so that they do not retain other messages. */
+/** Returns the values in a range. Decoded Buffers are views of a copy, so that they do not retain the whole input. */
 function decode (data, start, { end, needsCare }) {
   const bytes = Buffer.allocUnsafe(end - start)
   data.copy(bytes, 0, start, end)
   try {
-    if (!needsCare) return decoder.decode(bytes)
+    if (!needsCare) return [...decoder.decodeMulti(bytes)]
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
   }
-  return merge(new Decoder(CAREFUL).decode(bytes), new Decoder({ ...CAREFUL, rawStrings: true }).decode(bytes))
+  const carefully = rawStrings => [...new Decoder({ ...CAREFUL, rawStrings }).decodeMulti(bytes)]
+  return merge(carefully(false), carefully(true))
 }
 
 /** Returns the value at an offset and the offset after it. Throws a RangeError if the value is incomplete. */
@@ -92,14 +95,24 @@ function unpack (data, at = 0) {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength)
   const extent = scan(bytes, at)
   if (extent.end > bytes.length) throw new RangeError('the MessagePack value is incomplete')
-  return [decode(bytes, at, extent), extent.end]
+  return [decode(bytes, at, extent)[0], extent.end]
+}
+
+/** Gives the fields of a packed stat their names. A 0.4.0 server sends the map itself. */
+function statOf (stat) {
+  if (!Array.isArray(stat)) return stat
+  const [
+    czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, ephemeralOwner, dataLength, numChildren, ttl, container
+  ] = stat
+  return {
+    czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, ephemeralOwner, dataLength, numChildren, ttl, container
+  }
 }
 
 class MessageReader {
   #chunks = []
   #buffered = 0
   #needed = 1
-  #matcher = new ResponseMatcher()
 
   /** Calls `receive(message, size)` for each message that the chunk completes. */
   push (chunk, receive) {
@@ -108,19 +121,24 @@ class MessageReader {
     if (this.#buffered < this.#needed) return
     const data = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks)
     let at = 0
-    let end
-    for (; ; at = end) {
-      const response = this.#matcher.match(data, at)
-      const extent = response ? null : scan(data, at)
-      end = response ? this.#matcher.end : extent.end
-      if (end > data.length) break
-      receive(response ?? decode(data, at, extent), end - at)
+    let next = scan(data, 0)
+    while (next.end <= data.length) {
+      const batch = { end: at, needsCare: false }
+      const sizes = []
+      do {
+        sizes.push(next.end - batch.end)
+        batch.end = next.end
+        batch.needsCare ||= next.needsCare
+        next = scan(data, next.end)
+      } while (next.end <= Math.min(data.length, at + BATCH_BYTES))
+      decode(data, at, batch).forEach((message, i) => receive(message, sizes[i]))
+      at = batch.end
     }
     this.#chunks = at < data.length ? [data.subarray(at)] : []
     this.#buffered = data.length - at
-    this.#needed = end - at
+    this.#needed = next.end - at
     if (this.#needed > MESSAGE_BYTES_MAX) throw new Error('a message exceeds 64 MiB')
   }
 }
 
-module.exports = { MessageReader, unpack }
+module.exports = { MessageReader, statOf, unpack }

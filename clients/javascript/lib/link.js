@@ -5,7 +5,7 @@
 'use strict'
 
 const { nextTick } = require('./node').process
-const { MessageReader } = require('./decode')
+const { MessageReader, statOf } = require('./decode')
 const { encodeBody } = require('./encode')
 const { TidelockError, serverError, isRetryable, needsOtherServer } = require('./errors')
 const { after, now, retryDelay, sleep } = require('./time')
@@ -176,6 +176,7 @@ class Link {
       const [, msgid, error, result] = message
       const callback = this.#callbacks.get(msgid)
       this.#callbacks.delete(msgid)
+      if (result?.stat) result.stat = statOf(result.stat)
       callback?.(error && serverError(error), result, size)
     } else if (message[0] !== NOTIFICATION) {
       throw new Error('the server does not use Tidelock\'s protocol (MessagePack-RPC): check the port in ' +
