@@ -39,3 +39,15 @@ def test_get_many_times_out_and_continues_after_a_restart():
             reading = pool.submit(client.get_many, ["/"] * 300)
             server.start()
             assert reading.result() == [client.get("/")] * 300
+
+
+@pytest.mark.parametrize("kind", [{"ephemeral": True}, {"container": True}, {"ttl_ms": 600000}])
+def test_a_packed_stat_equals_the_map_in_a_multi(other, path, kind):
+    other.write("create", path, "", **kind)
+    for child in () if "ephemeral" in kind else "abc":
+        other.create(f"{path}/{child}")
+    if "ephemeral" not in kind:
+        other.delete(path + "/a")
+    written = other.write("set", path, "seven b")["stat"]
+    want = other.write("multi", [["stat", path]])["results"][0]["stat"]
+    assert [written, other.get(path).stat, other.read("children", path)["stat"]] == [want] * 3

@@ -14,6 +14,7 @@ from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional
 from ..errors import Error, copy_error, make_error
 from ..values import State
 from .backlog import Backlog
+from .codec import named_stat
 from .connection import Connection
 from .grants import Grants, Hold, is_grant, kind_with_release
 from .link import Link
@@ -85,7 +86,11 @@ class Engine:
                 start, connection.consumed = connection.consumed, unpacker.tell()
                 if message[0] != 1:
                     self._notification(connection, message[1], message[2])
-                elif message[2] or type(pending[message[1]]) is not Request:
+                    continue
+                result = message[3]
+                if type(result) is dict and type(result.get("stat")) is list:
+                    result["stat"] = named_stat(result["stat"])  # a 0.4.0 server sends the map
+                if message[2] or type(pending[message[1]]) is not Request:
                     self._response(connection, message, connection.consumed - start)
                 else:  # the most frequent case: a successful read
                     read = pending.pop(message[1])
@@ -94,7 +99,7 @@ class Engine:
                         connection.delivered = read.offset
                     if read.timer:
                         self.timers.cancel(read.timer)
-                    read.finish(message[3])
+                    read.finish(result)
                 if connection is not link.connection and connection is not lifeline.connection:
                     break
         except (ValueError, TypeError, LookupError, AttributeError) as cause:

@@ -89,7 +89,7 @@ class Link:
             self.lifeline.greet(connection, options)
         elif connection is self.connection:
             self.configured, connection.origin = servers, identity
-            connection.upkeep("hello", 2, {"members": True, **options},
+            connection.upkeep("hello", 2, {"members": True, "packed_stat": True, **options},
                               then=functools.partial(self._greeted, connection))
 
     def failed(self, connection: Connection, cause: BaseException) -> None:
