@@ -259,6 +259,8 @@ class Proxy:
         if not self.extended:
             return pack(message)
         result["later"] = UNKNOWN
+        if isinstance(result.get("stat"), list):
+            result["stat"].append(UNKNOWN)
         if message[0] == 2:
             message[2].append(UNKNOWN)
         if message[0] == 2 and message[1] == "events":

@@ -121,6 +121,17 @@ def a_request_that_cannot_be_sent_fails_alone(s: Context) -> None:
 
 
 @rule
+def a_server_may_ignore_packed_stat(s: Context) -> None:
+    """A 0.4.0 server ignores the option `packed_stat` of `hello`, and sends each stat as a map."""
+    s.proxy.unknown = "packed_stat"
+    s.connect()
+    s.driver.do("create", s.at("named"), b"0", {})
+    same(s.driver.do("set", s.at("named"), b"1", None, None), 1, "the version after set")
+    same(s.driver.do("get", s.at("named")), [b"1", 1], "the data and the version")
+    same(type(s.requests("get")[-1].result["stat"]), dict, "the form of the stat")
+
+
+@rule
 def additions_of_a_later_server_are_ignored(s: Context) -> None:
     """Ignore unknown notifications, unknown map keys and additional array elements."""
     s.connect()
