@@ -81,36 +81,18 @@ static int read_one(struct bundle *f, const char *file)
 
 /* --- order --- */
 
-static bool may_be_placed(const struct bundle *f, const struct bundle_recipe *r)
-{
-    for (size_t i = 0; i < f->count; i++) {
-        const struct bundle_recipe *other = &f->read[i];
-
-        if (other != r && !other->placed &&
-            lua_source_requires(buf_bytes(&r->source), other->name))
-            return false;
-    }
-    return true;
-}
-
-/* Recipes in a dependency cycle come last, and are rejected when they are loaded. */
+/* Recipes in a dependency cycle are rejected when they are loaded. */
 static void place_all(struct bundle *f)
 {
-    for (size_t placed = 0; placed < f->count; placed++) {
-        struct bundle_recipe *next = NULL;
+    struct lua_module modules[BUNDLE_RECIPES_MAX];
 
-        for (size_t i = 0; i < f->count && next == NULL; i++) {
-            struct bundle_recipe *r = &f->read[i];
-
-            if (!r->placed && may_be_placed(f, r)) next = r;
-        }
-        for (size_t i = 0; next == NULL; i++) {
-            if (!f->read[i].placed) next = &f->read[i];
-        }
-        next->placed = true;
-        f->at[placed] =
-            (struct trial_recipe){ bytes_str(next->name), buf_bytes(&next->source) };
+    for (size_t i = 0; i < f->count; i++) {
+        modules[i] =
+            (struct lua_module){ bytes_str(f->read[i].name), buf_bytes(&f->read[i].source) };
     }
+    (void) lua_modules_sort(modules, f->count); /* read_one() has rejected equal names */
+    for (size_t i = 0; i < f->count; i++)
+        f->at[i] = (struct trial_recipe){ modules[i].name, modules[i].source };
 }
 
 int bundle_open(const struct options *o, const char *path, struct bundle *f)

@@ -18,7 +18,6 @@ struct bundle {
         char name[RECIPE_NAME_BYTES_MAX + 1];
         char *file;
         struct buf source;
-        bool placed;
     } read[BUNDLE_RECIPES_MAX];                 /* sorted by name */
     struct trial_recipe at[BUNDLE_RECIPES_MAX]; /* dependencies come first */
     size_t count;

@@ -1,5 +1,6 @@
 #include "core/base/lua_requires.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 struct lua_scanner {
@@ -92,25 +93,96 @@ static struct bytes read_other(struct lua_scanner *s)
     return text_since(s, start);
 }
 
-bool lua_source_requires(struct bytes source, const char *name)
+/* Finds the next string that follows the word `require`. Returns false at the end. */
+static bool next_required(struct lua_scanner *s, struct bytes *name)
 {
-    struct lua_scanner s = { .source = source };
     bool follows_require = false;
 
-    for (int c; (c = peek(&s, 0)) >= 0;) {
-        if (c == '-' && peek(&s, 1) == '-') {
-            skip_comment(&s);
+    for (int c; (c = peek(s, 0)) >= 0;) {
+        if (c == '-' && peek(s, 1) == '-') {
+            skip_comment(s);
         } else if (c == '(' || is_space(c)) {
-            s.at++;
-        } else if (c == '"' || c == '\'' || bracket_length(&s, '[') > 0) {
-            const struct bytes text =
-                c == '[' ? read_long_string(&s) : read_quoted_string(&s);
-
-            if (follows_require && bytes_equal(text, bytes_str(name))) return true;
-            follows_require = false;
+            s->at++;
+        } else if (c == '"' || c == '\'' || bracket_length(s, '[') > 0) {
+            *name = c == '[' ? read_long_string(s) : read_quoted_string(s);
+            if (follows_require) return true;
         } else {
-            follows_require = bytes_equal(read_other(&s), bytes_str("require"));
+            follows_require = bytes_equal(read_other(s), bytes_str("require"));
         }
     }
     return false;
+}
+
+bool lua_source_requires(struct bytes source, const char *name)
+{
+    struct lua_scanner s = { .source = source };
+
+    for (struct bytes required; next_required(&s, &required);) {
+        if (bytes_equal(required, bytes_str(name))) return true;
+    }
+    return false;
+}
+
+/* --- ordering --- */
+
+struct lua_dependent {
+    struct lua_module module;
+    bool *needs;    /* by index among the modules */
+    size_t awaited; /* how many of those have no place yet */
+    bool is_placed;
+};
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct lua_module *x = a, *y = b;
+
+    return bytes_cmp(x->name, y->name);
+}
+
+static void find_libraries(struct lua_dependent *d, const struct lua_module *by_name,
+                           size_t count)
+{
+    struct lua_scanner s = { .source = d->module.source };
+
+    d->needs = mem_zalloc(count * sizeof *d->needs);
+    for (struct lua_module key = { 0 }; next_required(&s, &key.name);) {
+        const struct lua_module *library =
+            bsearch(&key, by_name, count, sizeof key, compare_names);
+
+        if (library == NULL || d->needs[library - by_name]) continue;
+        d->needs[library - by_name] = true;
+        d->awaited++;
+    }
+}
+
+static struct lua_module place_next(struct lua_dependent *all, size_t count)
+{
+    size_t next = 0;
+
+    while (next < count && (all[next].is_placed || all[next].awaited > 0)) next++;
+    if (next == count) {
+        for (next = 0; all[next].is_placed;)
+            next++; /* only cycles and their dependents are left */
+    }
+    all[next].is_placed = true;
+    for (size_t i = 0; i < count; i++) all[i].awaited -= all[i].needs[next];
+    return all[next].module;
+}
+
+struct bytes lua_modules_sort(struct lua_module *modules, size_t count)
+{
+    qsort(modules, count, sizeof *modules, compare_names);
+    for (size_t i = 1; i < count; i++) {
+        if (bytes_equal(modules[i - 1].name, modules[i].name)) return modules[i].name;
+    }
+    struct lua_dependent *all = mem_zalloc((count + 1) * sizeof *all);
+
+    for (size_t i = 0; i < count; i++) {
+        all[i].module = modules[i];
+        find_libraries(&all[i], modules, count);
+    }
+    for (size_t i = 0; i < count; i++) modules[i] = place_next(all, count);
+    for (size_t i = 0; i < count; i++) free(all[i].needs);
+    free(all);
+    return (struct bytes){ 0 };
 }

@@ -10,4 +10,13 @@
  * parentheses. Text in comments and strings does not count. The source need not be valid Lua. */
 bool lua_source_requires(struct bytes source, const char *name);
 
+struct lua_module {
+    struct bytes name, source;
+};
+
+/* Sorts the modules so that each follows those that it requires, and otherwise by name. Members of
+ * a cycle come last. Takes count^2 bytes and steps. Returns a name that occurs twice, and then the
+ * order is unspecified, or else null bytes. */
+struct bytes lua_modules_sort(struct lua_module *modules, size_t count);
+
 #endif

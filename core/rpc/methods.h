@@ -582,6 +582,16 @@ enum method_needs {
       "stack trace.\n\n" \
       "The field `args` is nil if the run's arguments are too long to keep. If the function " \
       "ran as a trigger, the entry has the field `path` instead of `args`.") \
+    M(RECIPE_PLAN, "recipe.plan", NODES, V(files, v), V(verify, b), \
+      "{migrating: [name], changed: [name], ops, zxid}", \
+      "Returns the `ops` of a `multi` that stores the changed recipes among `files`, an array " \
+      "of `[name, source]`. The method itself is a linearizable read. It skips client " \
+      "programs, which require \"tidelock\", and puts libraries before their dependents. It " \
+      "fails with `refused` if a new recipe has the name of a built-in one.\n\n" \
+      "`migrating` lists the recipes whose data migration is running. Until it is empty, " \
+      "`changed` and `ops` are empty, so repeat the request.\n\n" \
+      "After the `multi`, repeat the request with `verify`. It then returns no `ops`, and " \
+      "fails with `refused` if a migration has failed and was undone.") \
     M(TRANSFER, "transfer", ADMIN, , V(node, u), \
       "{leader}", \
       "Transfers leadership to another server. Send this request to the current leader. The " \

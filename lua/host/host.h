@@ -149,4 +149,10 @@ bool host_stats(const struct lua_host *h, size_t index, struct host_stats *out);
 /* Borrowed; as long as the host lives. */
 struct scripts *host_scripts(struct lua_host *h);
 
+/* Whether a recipe may have this name. */
+bool host_name_is_legal(struct bytes name);
+#define HOST_NAME_RULE                                                                     \
+    "a recipe name must start with a letter or _, contain only letters, digits, _ and -, " \
+    "and have at most 64 characters"
+
 #endif

@@ -319,9 +319,7 @@ void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
     struct recipe_state s = { .keeps_about = true, .is_new = true };
 
     if (!host_name_is_legal(name)) {
-        end_with(out, ERR_BAD_PATH,
-                 BYTES_LIT("a recipe name must start with a letter or _, contain only "
-                           "letters, digits, _ and -, and have at most 64 characters"));
+        end_with(out, ERR_BAD_PATH, BYTES_LIT(HOST_NAME_RULE));
         return;
     }
     h->from.tx = tx;

@@ -132,7 +132,6 @@ struct lua_host {
 };
 
 /* host.c */
-bool host_name_is_legal(struct bytes name);
 bool host_function_is_public(struct bytes function);
 bool host_split(struct bytes name, struct bytes *recipe, struct bytes *function);
 

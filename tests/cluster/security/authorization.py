@@ -78,6 +78,7 @@ CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
     "query": [(["lock.state", {"path": "/hidden"}], {}),
               (["counter.get", {"path": "/hidden"}], {}),
               (["lock.acquire", {"path": "/hidden"}], {"explain": True})],
+    "recipe.plan": [([[["a", b""]]], {}), ([[["a", b""]]], {"verify": True})],
     "session.end": [([1], {})], "client.list": [([], {})], "session.list": [([], {})],
     "recipe.waiting": [([], {})], "recipe.log": [([], {})], "transfer": [([], {})],
     "member.add": [(["127.0.0.1:1"], {})], "member.promote": [([2], {})],

@@ -173,6 +173,23 @@ static bool pack_session_value(struct buf *out, const struct client *c,
     return true;
 }
 
+static void put_recipe_file(struct buf *out, const void *unused)
+{
+    (void) unused;
+    pack_array(out, 2);
+    pack_str(out, one_in(8) ? value_data() : recipes_word());
+    pack_bin(out, one_in(4) ? value_data() : recipes_source());
+}
+
+static void pack_recipe_files(struct buf *out)
+{
+    uint32_t count;
+    const struct bytes files = value_list(MULTI_OPS_MAX, put_recipe_file, NULL, &count);
+
+    pack_array(out, count);
+    buf_put_bytes_raw(out, files);
+}
+
 static void pack_value(struct buf *out, const struct client *c, const struct spec *spec,
                        const struct spec_value *v)
 {
@@ -211,7 +228,8 @@ static void pack_value(struct buf *out, const struct client *c, const struct spe
         pack_list(out, c, v->type);
         break;
     default:
-        value_pack_any(out);
+        if (source < 60 && is(v->name, "files")) pack_recipe_files(out);
+        else value_pack_any(out);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/history.h"
 #include "core/server/clients/msgpack/mirrors.h"
+#include "core/server/clients/msgpack/recipe_plan.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
 #include "core/server/clients/watches.h"
@@ -294,6 +295,8 @@ int answer_read(struct buf *out, struct job *j)
         return 0;
     case METHOD_MIRROR_LEASE:
         return mirrors_answer_lease(out, j);
+    case METHOD_RECIPE_PLAN:
+        return recipe_plan_answer(out, j);
     case METHOD_USER_CAN:
         return rules_answer(out, j);
     case METHOD_USER_LIST:

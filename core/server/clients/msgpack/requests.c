@@ -6,6 +6,7 @@
 #include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/history.h"
 #include "core/server/clients/msgpack/mirrors.h"
+#include "core/server/clients/msgpack/recipe_plan.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
@@ -171,6 +172,8 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
         return requests_query(q, v, j);
     case METHOD_CALL_CANCEL:
         return requests_cancel(v, j);
+    case METHOD_RECIPE_PLAN:
+        return recipe_plan_request(v, j);
     case METHOD_MEMBER_LIST:
         return requests_member_list(v, j);
     case METHOD_MEMBER_ADD:
