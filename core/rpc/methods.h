@@ -235,27 +235,20 @@ enum method_needs {
       "| `[\"check\", path, version]` | Checks that the node exists and has the given " \
       "version. |\n" \
       "| `[\"absent\", path]` | Checks that the node does not exist. |\n" \
-      "| `[\"guard\", path, token]` | Checks that a lock or other grant is still held: the " \
-      "node must exist, and its `czxid` must equal the fencing token `token`. |\n" \
+      "| `[\"guard\", path, token]` | Like the option `guard`. |\n" \
       "| `[\"alive\", session]` | Checks that the session is still open. |\n" \
-      "| `[\"get\", path]` | Returns a node's data and stat, including the changes made by " \
-      "earlier operations in the list. |\n" \
-      "| `[\"stat\", path]` | Returns a node's stat, including the changes made by earlier " \
-      "operations in the list. Returns nil if the node does not exist. |\n" \
+      "| `[\"get\", path]` | Returns a node's data and stat, as earlier operations left them. |\n" \
+      "| `[\"stat\", path]` | Returns only that stat, or nil if the node does not exist. |\n" \
       "| `[\"touch\", path]` | Restarts a node's time to live. |\n" \
       "| `[\"delete_tree\", path]` | Deletes a subtree. |\n" \
       "| `[\"copy\", path, to]` | Copies a subtree. |\n" \
-      "| `[\"sequence\", path, next]` | Raises the counter that numbers the node's sequential " \
-      "children. The next such child gets the number `next`. The user needs the `create` " \
-      "permission on the node. |\n" \
-      "| `[\"acl\", path]` | Works like `get`, but returns the node's ZooKeeper ACL instead " \
-      "of its data. The ACL is encoded in Jute, ZooKeeper's serialization format. A nil ACL " \
-      "means that the node is open to all clients. Requires the `admin` permission on the " \
-      "node. |\n" \
+      "| `[\"sequence\", path, next]` | Raises the number of the node's next sequential child " \
+      "to `next`. Needs `create` on the node. |\n" \
+      "| `[\"acl\", path]` | Like `get`, but the data is the node's ZooKeeper ACL in Jute " \
+      "encoding, or nil if it is open to all. Needs `admin` on the node. |\n" \
       "| `[\"restore\", path, {version, aversion, ctime, mtime, sequence, acl}]` | Overwrites " \
-      "the node's metadata with the values in the map, and returns the node's stat. An " \
-      "omitted number is set to 0. An omitted `acl` opens the node to all clients. The " \
-      "operation does not fire any watch. The user needs the `admin` permission on the node. |") \
+      "the node's metadata, fires no watch, and returns the stat. An omitted number is 0, " \
+      "and an omitted `acl` opens the node to all. Needs `admin` on the node. |") \
     M(GET, "get", NODES, V(path, p), READS, \
       "{data, stat, zxid}", \
       "Returns a node's data and stat. The option `consistency` selects how recent the data " \
