@@ -87,8 +87,8 @@ static void place_all(struct bundle *f)
     struct lua_module modules[BUNDLE_RECIPES_MAX];
 
     for (size_t i = 0; i < f->count; i++) {
-        modules[i] =
-            (struct lua_module){ bytes_str(f->read[i].name), buf_bytes(&f->read[i].source) };
+        modules[i] = (struct lua_module){ bytes_str(f->read[i].name),
+                                          buf_bytes(&f->read[i].source) };
     }
     (void) lua_modules_sort(modules, f->count); /* read_one() has rejected equal names */
     for (size_t i = 0; i < f->count; i++)

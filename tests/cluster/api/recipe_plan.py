@@ -42,10 +42,10 @@ def an_outdated_plan_stores_nothing():
 
 @rule
 def a_plan_needs_the_permission_to_read_each_recipe():
-    cluster.add_user("reader", "read /tidelock/migrations", "read /tidelock/recipes/mine")
-    with cluster.connect("reader") as c:
-        plan = c.call("recipe.plan", [["mine", RECIPE]])
-        same(refusal(c, "multi", plan["ops"]), "not_permitted")
+    cluster.add_user("team", "own mine /apps/team")
+    with cluster.connect("team") as c:
+        c.call("multi", c.call("recipe.plan", [["mine", RECIPE]])["ops"])
+        same(c.call("recipe.plan", [["mine", RECIPE]], verify=True)["changed"], [])
         same(refusal(c, "recipe.plan", [["mine", RECIPE], ["theirs", RECIPE]]), "not_permitted")
 
 
