@@ -219,8 +219,8 @@ func (h *handshake) call(method string, params ...any) (Map, error) {
 		return nil, err
 	}
 	for {
-		m, err := h.receive()
-		switch {
+		var m message
+		switch err := h.receive(&m); {
 		case err != nil:
 			return nil, err
 		case m.notification == "members" && h.client != nil:
@@ -229,7 +229,7 @@ func (h *handshake) call(method string, params ...any) (Map, error) {
 		case m.failure != nil:
 			return nil, m.failure
 		default:
-			return m.result, nil
+			return m.result.toMap(), nil
 		}
 	}
 }
@@ -261,7 +261,7 @@ func (h *handshake) run(key string) error {
 func (h *handshake) hello(key string) error {
 	d := h.client.dialer
 	options := d.helloOptions(key)
-	options["members"] = true
+	options["members"], options["packed_stat"] = true, true
 	result, err := h.call("hello", protocolVersion, options)
 	if err == nil {
 		err = d.identity.accept(result)

@@ -43,7 +43,7 @@ func (d *decoder) value(depth int) (any, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case msgpcode.IsFixedNum(code), code >= msgpcode.Uint8 && code <= msgpcode.Int64:
+	case isInteger(code):
 		return d.DecodeInt64()
 	case code == msgpcode.Nil:
 		return nil, d.DecodeNil()
@@ -58,12 +58,24 @@ func (d *decoder) value(depth int) (any, error) {
 		return d.bytes()
 	case depth == 0:
 		return nil, errors.New("a MessagePack value is nested too deeply")
-	case msgpcode.IsFixedArray(code), code == msgpcode.Array16, code == msgpcode.Array32:
+	case isArray(code):
 		return d.array(depth - 1)
-	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
+	case isMap(code):
 		return d.entries(depth - 1)
 	}
 	return nil, fmt.Errorf("received the MessagePack type 0x%x, which the Tidelock protocol does not use", code)
+}
+
+func isInteger(code byte) bool {
+	return msgpcode.IsFixedNum(code) || code >= msgpcode.Uint8 && code <= msgpcode.Int64
+}
+
+func isArray(code byte) bool {
+	return msgpcode.IsFixedArray(code) || code == msgpcode.Array16 || code == msgpcode.Array32
+}
+
+func isMap(code byte) bool {
+	return msgpcode.IsFixedMap(code) || code == msgpcode.Map16 || code == msgpcode.Map32
 }
 
 func (d *decoder) bytes() ([]byte, error) {

@@ -51,13 +51,9 @@ func (c *Client) startGets(ctx context.Context, paths []string) ([]*getRequest, 
 }
 
 func (c *Client) awaitEntry(ctx context.Context, g *getRequest) (Entry, error) {
-	fields, result, err := c.awaitGet(ctx, g)
-	switch {
-	case err != nil && Name(err) == "no_node":
+	fields, err := c.awaitGet(ctx, g)
+	if err != nil && Name(err) == "no_node" {
 		return Entry{}, nil
-	case result != nil:
-		node := nodeOf(result)
-		return Entry{true, node.Data, node.Version, node.Token}, err
 	}
 	return Entry{true, fields.data, fields.stat[statVersion], fields.stat[statToken]}, err
 }

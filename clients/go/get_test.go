@@ -1,13 +1,9 @@
 package tidelock_test
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"fmt"
-	"io"
-	"math/rand"
-	"net"
 	"reflect"
 	"testing"
 	"time"
@@ -15,71 +11,26 @@ import (
 	tidelock "tidelock.invalid/tidelock.git/clients/go"
 )
 
-// rawResponse returns the bytes of a server's response.
-func rawResponse(method string, args ...any) []byte {
-	conn := must(net.Dial("tcp", shared.Address))
-	defer conn.Close()
-	var received bytes.Buffer
-	in := bufio.NewReader(io.TeeReader(conn, &received))
-	for _, request := range [][]any{{0, 1, "hello", []any{2}}, {0, 70000, method, args}} {
-		received.Reset()
-		must(conn.Write(tidelock.Pack(nil, request)))
-		must(tidelock.Unpack(in))
-	}
-	return received.Bytes()
-}
-
-func TestTheDecoderForGetAgreesWithTheGeneralDecoder(t *testing.T) {
-	ctx, client, path := begin(t)
-	response := rawResponse("get", must(client.Create(ctx, path, make([]byte, 300), tidelock.Ephemeral())))
-	if _, _, ok := tidelock.MatchGetResponse(response); !ok {
-		t.Fatal("the server's response has changed, which makes Get slow: update matcher.go")
-	}
-	for size := range response {
-		if _, _, ok := tidelock.MatchGetResponse(response[:size]); ok {
-			t.Fatalf("the first %d bytes were accepted", size)
+func TestAPackedStatEqualsTheMapInAMulti(t *testing.T) {
+	ctx, client, root := begin(t)
+	for name, kind := range map[string]tidelock.Option{
+		"ephemeral": tidelock.Ephemeral(), "container": tidelock.With("container", true), "ttl": tidelock.TTL(time.Hour),
+	} {
+		path := must(client.Create(ctx, root+"/"+name, "", kind, tidelock.Parents()))
+		if name != "ephemeral" {
+			for _, child := range []string{"/a", "/b", "/c"} {
+				must(client.Create(ctx, path+child, ""))
+			}
+			expect(t, client.Delete(ctx, path+"/a"), nil)
 		}
-	}
-	seed := time.Now().UnixNano()
-	t.Log("seed", seed)
-	random := rand.New(rand.NewSource(seed))
-	for i := 0; i < 2000; i++ {
-		changed := append([]byte(nil), response...)
-		changed[random.Intn(len(changed))] = byte(random.Intn(256))
-		data, stat, ok := tidelock.MatchGetResponse(changed)
-		if !ok {
-			continue
-		}
-		want := must(tidelock.Unpack(bufio.NewReader(bytes.NewReader(changed)))).([]any)[3].(tidelock.Map)
-		if !reflect.DeepEqual(data, want["data"]) || !reflect.DeepEqual(stat, want["stat"]) {
-			t.Fatalf("%x gives %v instead of %v", changed, stat, want["stat"])
-		}
-	}
-}
-
-func TestTheDecoderForSetAgreesWithTheGeneralDecoder(t *testing.T) {
-	ctx, client, path := begin(t)
-	response := rawResponse("set", must(client.Create(ctx, path, "", tidelock.Ephemeral())), "new")
-	if _, ok := tidelock.MatchSetResponse(response); !ok {
-		t.Fatal("the server's response has changed, which makes Set slow: update matcher.go")
-	}
-	for at := range response {
-		if _, ok := tidelock.MatchSetResponse(response[:at]); ok {
-			t.Fatalf("the first %d bytes were accepted", at)
-		}
-		for _, value := range []byte{0, 0x7f, 0x80, 0xc0, 0xcc, 0xcd, 0xce, 0xcf, 0xd3, 0xff} {
-			changed := append([]byte(nil), response...)
-			changed[at] = value
-			if stat, ok := tidelock.MatchSetResponse(changed); ok {
-				want := must(tidelock.Unpack(bufio.NewReader(bytes.NewReader(changed)))).([]any)[3].(tidelock.Map)
-				if !reflect.DeepEqual(stat, want["stat"]) {
-					t.Fatalf("%x gives %v instead of %v", changed, stat, want["stat"])
-				}
+		written := must(client.Write(ctx, "set", []any{path, "seven b"}))["stat"]
+		multi := must(client.Write(ctx, "multi", []any{[]any{[]any{"stat", path}}}))
+		want := multi["results"].([]any)[0].(tidelock.Map)["stat"]
+		for _, got := range []any{written, must(client.Get(ctx, path)).Stat, must(client.Read(ctx, "get", path))["stat"]} {
+			if !reflect.DeepEqual(got, want) {
+				t.Fatalf("the stat of %s is %v instead of %v", path, got, want)
 			}
 		}
-	}
-	if version := must(client.Set(ctx, path, "newer")); version != 2 {
-		t.Fatalf("Set returned version %d instead of 2", version)
 	}
 }
 

@@ -15,7 +15,10 @@ import (
 var (
 	errLinkLost       = errors.New("the connection was lost")
 	errSessionChanged = errors.New("the connection was closed because its session has ended")
+	errOtherProtocol  = errors.New("the peer does not use the Tidelock protocol: check the address")
 )
+
+const readBatchMax = 64
 
 // link is one connection to a server. After the handshake it has one reader and one writer.
 type link struct {
@@ -25,6 +28,8 @@ type link struct {
 	decoder  *decoder
 	farewell error    // the reason in the notification closing; used only by the reader
 	session  *Session // nil if no session is attached
+
+	beforeRead func() // runs before the reader may block; nil during the handshake
 
 	address string
 	dialer  dialer // a copy, because the original belongs to another goroutine
@@ -67,6 +72,9 @@ func newLink(c *Client, conn, socket net.Conn) *link {
 
 // Read feeds the input buffer.
 func (l *link) Read(buffer []byte) (int, error) {
+	if l.beforeRead != nil {
+		l.beforeRead()
+	}
 	count, err := l.conn.Read(buffer)
 	l.received.Add(int64(count))
 	l.heardAfter.Store(int64(time.Since(l.created)))
@@ -76,68 +84,116 @@ func (l *link) Read(buffer []byte) (int, error) {
 // message is a response or, if notification is set, a notification.
 type message struct {
 	id           uint32
-	result       Map
+	result       decodedResult
 	failure      *Error
 	notification string
 	params       []any
 	size         int
 }
 
-func (l *link) receive() (message, error) {
+func (l *link) receive(m *message) error {
 	start := int(l.received.Load()) - l.input.Buffered()
-	value, err := l.decoder.value(decodeDepthMax)
+	if err := l.decoder.message(m); err != nil {
+		return l.explain(err)
+	}
+	m.size = int(l.received.Load()) - l.input.Buffered() - start
+	if m.notification == "closing" { // an error response may still follow
+		l.farewell = fmt.Errorf("the server closed the connection: %s", asString(at(m.params, 0)))
+	}
+	return nil
+}
+
+func (d *decoder) message(m *message) error {
+	code, err := d.PeekCode()
 	if err != nil {
-		return message{}, l.explain(err)
+		return err
+	} else if !isArray(code) {
+		return errOtherProtocol
 	}
-	fields := asList(value)
-	m := message{size: int(l.received.Load()) - l.input.Buffered() - start}
-	switch kind := asInt(at(fields, 0)); {
-	case kind == 1 && len(fields) >= 4:
-		m.id, m.result = uint32(asInt(fields[1])), asMap(fields[3])
-		if e := asMap(fields[2]); fields[2] != nil {
-			m.failure = &Error{asString(e["name"]), asString(e["message"]), asMap(e["details"])}
-		}
-	case kind == 2 && asString(at(fields, 1)) != "":
-		m.notification, m.params = asString(fields[1]), asList(at(fields, 2))
-		if m.notification == "closing" { // an error response may still follow
-			l.farewell = fmt.Errorf("the server closed the connection: %s", asString(at(m.params, 0)))
-		}
-	default:
-		return m, errors.New("the peer does not use the Tidelock protocol: check the address")
+	length, err := d.DecodeArrayLen()
+	if err != nil {
+		return err
+	} else if length < 3 {
+		return errOtherProtocol
 	}
-	return m, nil
+	switch kind, err := d.DecodeInt64(); {
+	case err != nil:
+		return err
+	case kind == 1 && length >= 4:
+		return d.skipAfter(d.response(m), length-4)
+	case kind == 2:
+		return d.skipAfter(d.notification(m), length-3)
+	}
+	return errOtherProtocol
 }
 
-// read dispatches messages until the link fails.
+// skipAfter discards elements that a later server may add, unless err is set.
+func (d *decoder) skipAfter(err error, count int) error {
+	for ; err == nil && count > 0; count-- {
+		_, err = d.value(decodeDepthMax)
+	}
+	return err
+}
+
+func (d *decoder) response(m *message) (err error) {
+	if m.id, err = d.DecodeUint32(); err != nil {
+		return err
+	}
+	failure, err := d.value(decodeDepthMax)
+	if err != nil {
+		return err
+	}
+	if e := asMap(failure); failure != nil {
+		m.failure = &Error{asString(e["name"]), asString(e["message"]), asMap(e["details"])}
+	}
+	return d.result(&m.result)
+}
+
+func (d *decoder) notification(m *message) error {
+	name, err := d.value(decodeDepthMax)
+	if err != nil {
+		return err
+	} else if m.notification = asString(name); m.notification == "" {
+		return errOtherProtocol
+	}
+	params, err := d.value(decodeDepthMax)
+	m.params = asList(params)
+	return err
+}
+
+// read dispatches messages until the link fails. It does so in batches, because taking the mutex
+// costs as much as decoding a message. A batch never waits for further input.
 func (c *Client) read(l *link) {
-	for alive := true; alive; {
-		if l.input.Buffered() == 0 {
-			alive = c.awaitInput(l)
-			continue
-		}
-		m, err := l.receive()
-		c.mu.Lock()
-		if err != nil {
-			c.dropLink(l, err)
-		} else if l.err == nil {
-			c.dispatch(l, &m)
-			c.finishMatched(l)
-		}
-		alive = l.err == nil
-		c.mu.Unlock()
+	var batch []message
+	flush := func() {
+		c.dispatchAll(l, batch)
+		batch = batch[:0]
 	}
-}
-
-// awaitInput fills the empty input buffer, and reports whether the link is still usable.
-func (c *Client) awaitInput(l *link) bool {
-	_, err := l.input.Peek(1)
+	l.beforeRead = flush
+	var err error
+	for err == nil {
+		var m message
+		if err = l.receive(&m); err == nil {
+			batch = append(batch, m)
+		}
+		if err != nil || len(batch) == readBatchMax {
+			flush()
+		}
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
-		c.dropLink(l, l.explain(err))
+	c.dropLink(l, err)
+}
+
+func (c *Client) dispatchAll(l *link, batch []message) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range batch {
+		if l.err == nil {
+			c.dispatch(l, &batch[i])
+		}
+		batch[i] = message{} // the slice is reused, and must not retain the data
 	}
-	c.finishMatched(l)
-	return l.err == nil
 }
 
 // explain prefers the server's reason for closing the connection to the error of a read.
@@ -154,7 +210,13 @@ func (c *Client) dispatch(l *link, m *message) {
 	case "":
 		if r := l.pending[m.id]; r != nil {
 			delete(l.pending, m.id)
-			c.handleResponse(l, r, m.result, m.failure, m.size)
+			var result Map
+			if r.fields == nil {
+				result = m.result.toMap()
+			} else if !r.finished {
+				*r.fields = m.result.nodeFields
+			}
+			c.handleResponse(l, r, result, m.failure, m.size)
 		}
 	case "members":
 		if l.main == nil {

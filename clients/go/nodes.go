@@ -23,9 +23,8 @@ func (c *Client) Set(ctx context.Context, path string, data any, with ...Option)
 		return 0, err
 	}
 	r.fields = new(nodeFields)
-	result, err := c.do(ctx, r)
-	if err != nil || result != nil {
-		return asInt(asMap(result["stat"])["version"]), err
+	if _, err := c.do(ctx, r); err != nil {
+		return 0, err
 	}
 	return r.fields.stat[statVersion], nil
 }

@@ -69,7 +69,7 @@ type request struct {
 	delivered bool
 	result    Map
 	err       error
-	fields    *nodeFields // receives the result of Get or Set if result stays nil
+	fields    *nodeFields // receives the result of Get or Set, and result stays nil
 }
 
 func newRequest(method string, args []any, options Map) (*request, error) {
