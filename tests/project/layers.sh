@@ -80,7 +80,7 @@ core/scheduler core/replica core/client/protocol core/jute core/health"
 # The only headers of the resolver that other layers may include.
 resolver_public="core/resolver/resolver.h core/resolver/inspect.h core/resolver/wait_probe.h \
 core/resolver/reachable_members.h core/resolver/txn/background.h core/resolver/txn/rejected_request.h \
-core/resolver/mirrors/mirror_recalls.h core/resolver/timer_failures.h core/resolver/locks/locks.h"
+core/resolver/mirrors/mirror_recalls.h core/resolver/triggers/timer_failures.h core/resolver/locks/locks.h"
 . tests/lib/tap.sh
 
 # Prints each #include in a directory that the table does not allow.
@@ -120,7 +120,7 @@ finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
 finds_nothing "the resolver's subjects take only resolver.h and expiring.h from its top directory" \
     "$(grep -nE '#include "core/resolver/[a-z_]*\.h' core/resolver/*/*.[ch] |
-        grep -vE '/(resolver|expiring|timer_failures)\.h"')"
+        grep -vE '/(resolver|expiring)\.h"')"
 finds_nothing "the modules of core/server/clients form no include cycle" \
     "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |
         sed 's|.*/\(.*\)\.[ch]:.*/\(.*\)\.h"|\1 \2|' | tsort 2>&1 >/dev/null)"

@@ -1,4 +1,4 @@
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 
 #include <stdio.h>
 

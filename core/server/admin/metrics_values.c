@@ -6,7 +6,7 @@
 #include "core/base/level.h"
 #include "core/resolver/locks/locks.h"
 #include "core/resolver/txn/background.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "core/history/store.h"
 #include "core/server/admin/admin.h"
 #include "core/server/admin/metrics.h"

@@ -4,7 +4,7 @@
 
 #include "core/base/errors.h"
 #include "core/resolver/txn/background.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
 #include "core/server/setup/boot_check.h"

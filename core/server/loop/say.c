@@ -4,7 +4,7 @@
 #include "core/base/escape.h"
 #include "core/base/log.h"
 #include "core/resolver/locks/locks.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 
 void say_role(const struct replica_status *s)
 {

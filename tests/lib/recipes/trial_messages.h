@@ -8,7 +8,7 @@
 #include "core/machine/later.h"
 #include "core/machine/recipe_stamp.h"
 #include "core/resolver/inside.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "core/resolver/deployment/recipe_ownership.h"
 #include "core/tree/path.h"
 #include "tests/lib/expect.h"

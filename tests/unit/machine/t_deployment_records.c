@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include "core/resolver/deployment/dependents.h"
 #include "core/resolver/inside.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 

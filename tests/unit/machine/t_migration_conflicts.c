@@ -1,6 +1,6 @@
 /* Migrations, timers and triggers that meet validators, other migrations and other clients. */
 #include "core/resolver/inside.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 

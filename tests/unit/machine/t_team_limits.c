@@ -2,7 +2,7 @@
  * (core/machine/later_share.h), and nodes from before an upgrade stay usable (core/tree/creators.h). */
 #include "core/machine/later_share.h"
 #include "core/resolver/inside.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "core/tree/quota.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_teams.h"

@@ -3,7 +3,7 @@
 #include "core/base/level.h"
 #include "core/machine/later.h"
 #include "core/resolver/inside.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "core/resolver/triggers/timers.h"
 #include "tests/lib/recipes/trial_one.h"
 

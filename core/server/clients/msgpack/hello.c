@@ -10,7 +10,7 @@
 #include "core/machine/query.h"
 #include "core/machine/recipe_owner.h"
 #include "core/resolver/reachable_members.h"
-#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timer_failures.h"
 #include "core/machine/script.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/meter.h"

@@ -1,8 +1,8 @@
 /* timer_failures.h -- the timers whose latest run failed, for the status, the metrics and the
  * server log. Failures are stored in the tree, so a new leader reports them too. Servers that do
  * not lead report none. The error messages are not here, because they may contain users' data. */
-#ifndef CORE_RESOLVER_TIMER_FAILURES_H
-#define CORE_RESOLVER_TIMER_FAILURES_H
+#ifndef CORE_RESOLVER_TRIGGERS_TIMER_FAILURES_H
+#define CORE_RESOLVER_TRIGGERS_TIMER_FAILURES_H
 
 #include "core/machine/script.h"
 
