@@ -17,6 +17,7 @@
 enum {
     PLAN_TRIES_OF_AN_ATTEMPT = 100, /* each attempt may wait 3 ms longer for the disk */
     PLAN_NAME_SHOWN_MAX = 100,
+    PLAN_SOURCE_BYTES_OF_A_STEP = 2, /* of the search for `require` (meter.h) */
 };
 
 struct recipe_plan {
@@ -86,6 +87,7 @@ static int add_file(struct recipe_plan *p, struct bytes name, struct bytes sourc
 
 static int read_files(struct recipe_plan *p, struct reader *body)
 {
+    meter_add(p->conn, reader_left(body) / PLAN_SOURCE_BYTES_OF_A_STEP);
     p->recipes = mem_alloc(MULTI_OPS_MAX * sizeof *p->recipes);
     while (reader_left(body) > 0) {
         const struct bytes name = read_bytes(body, SIZE_MAX);
