@@ -20,6 +20,8 @@ enum {
     COPIES_MAX = 50000,
     COPY_BYTES_MAX = 60 << 20,
     RELEASE_TRIES = 3,
+    OPEN_POLLS = 250,
+    OPEN_POLL_MS = 20,
 };
 
 static struct {
@@ -27,11 +29,20 @@ static struct {
     uint8_t secret[SESSION_SECRET_BYTES];
 } sessions[HOARDER + 1];
 
+/* After an expensive step, the limit on the user's work delays the response. */
+static void open_session(struct client *c)
+{
+    const uint64_t before = c->session;
+
+    traffic_open_long_session(c);
+    for (int i = 0; i < OPEN_POLLS && c->session == before; i++) traffic_wait(OPEN_POLL_MS);
+}
+
 static void open_sessions(struct client *c)
 {
     c->batch = NULL;
     for (size_t i = 0; i < COUNT_OF(sessions); i++) {
-        traffic_open_long_session(c);
+        open_session(c);
         sessions[i].id = c->session;
         memcpy(sessions[i].secret, c->secret, sizeof c->secret);
     }
