@@ -1,7 +1,7 @@
-/* limits.h -- every bound of the system, with its reason.
+/* limits.h -- the limits that several modules share, with their reasons.
  *
- * Nothing queues, loops or grows without one of these.  A test build shrinks them
- * (-DTIDELOCK_SMALL_LIMITS) so that every bound is reached in seconds. */
+ * Other limits are in the module that enforces them. A test build shrinks those that use LIMIT()
+ * (-DTIDELOCK_SMALL_LIMITS), so that tests reach them in seconds. */
 #ifndef CORE_BASE_LIMITS_H
 #define CORE_BASE_LIMITS_H
 
