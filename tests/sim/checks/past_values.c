@@ -21,8 +21,9 @@ struct past_values {
     struct memory_history history;
     struct copy *copies;
     size_t count;
-    uint64_t seen;   /* the latest transaction, in any life */
-    uint64_t missed; /* the latest one that it never saw */
+    uint64_t seen;      /* the latest transaction, in any life */
+    uint64_t missed;    /* the latest one that it never saw, or that a snapshot skipped */
+    bool has_installed; /* since the last transaction */
 };
 
 static uint64_t hash_of(struct bytes data)
@@ -126,7 +127,8 @@ void past_values_txn(struct server *n, const struct txn *t, uint64_t zxid)
     const uint64_t choice = hash_u64(zxid, n->id);
 
     (void) recorder_add(&p->history.recorder, t, zxid);
-    if (zxid > p->seen + 1) p->missed = zxid - 1;
+    if ((zxid > p->seen + 1 || p->has_installed) && zxid > p->missed) p->missed = zxid - 1;
+    p->has_installed = false;
     if (zxid > p->seen) copy_nodes(p, t, zxid);
     if (zxid > p->seen) p->seen = zxid;
     if (choice % TICK_TXNS == 0) memory_history_store(&p->history, false);
@@ -138,6 +140,13 @@ void past_values_txn(struct server *n, const struct txn *t, uint64_t zxid)
 void past_values_flush(struct server *n)
 {
     if (n->past_values != NULL) memory_history_before_flush(&n->past_values->history);
+}
+
+/* The snapshot may skip transactions whose records a crash took, and which the log would have replayed. */
+void past_values_install(struct server *n)
+{
+    past_values_flush(n);
+    if (n->past_values != NULL) n->past_values->has_installed = true;
 }
 
 void past_values_crash(struct server *n)

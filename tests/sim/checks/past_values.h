@@ -14,7 +14,8 @@ struct server;
 struct txn;
 
 void past_values_txn(struct server *n, const struct txn *t, uint64_t zxid);
-void past_values_flush(struct server *n); /* before the state reaches the disk */
+void past_values_flush(struct server *n);   /* before the state reaches the disk */
+void past_values_install(struct server *n); /* of a snapshot */
 void past_values_crash(struct server *n);
 void past_values_free(struct server *n);
 

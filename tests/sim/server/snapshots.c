@@ -84,7 +84,7 @@ static int on_install(void *ctx, uint64_t slot)
     n->cold.is_ahead = true; /* it serves no client before this turn has ended */
     trace(n->world, "node %u takes up the state of slot %" PRIu64, n->id, slot);
     front_installed(n);
-    past_values_flush(n);
+    past_values_install(n);
     return memory_store_hooks(&n->store).install(&n->store, slot);
 }
 

@@ -237,11 +237,13 @@ static void tell_lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size
 /* Runs the sweeps of two periods at once. Before each, `other` may write. */
 static void sweep_while(struct conn *c, const char *writes)
 {
+    const struct service *s = c->service;
+
     for (int i = 0; i < 2 * SLOW_WATCHER_SWEEPS; i++) {
         if (writes != NULL) say(&other, writes);
         scene_run(world, 30);
-        if (c->service->feed.behind_count == 0) return; /* `c` may be gone */
-        watches_sweep(c, uv_now(c->service->loop));
+        if (s->feed.behind_count == 0) return; /* `c` may be gone */
+        watches_sweep(c, uv_now(s->loop));
     }
 }
 
