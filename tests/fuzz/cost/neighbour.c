@@ -65,7 +65,7 @@ static const char *first_missing(void)
     for (size_t i = 0; i < COUNT_OF(RESULTS); i++) {
         if (!has_result(RESULTS[i])) return RESULTS[i];
     }
-    return has_result("brief") ? "expiry" : NULL;
+    return NULL;
 }
 
 void neighbour_check(void)

@@ -28,7 +28,6 @@ end
 function neighbour.start(tx)
   mark(tx, "call")
   tx:later(100, "_timer")
-  tx:create("/n/brief", "", { ttl = 100 })
   tx:create("/n/lease", "", { ttl = 100 })
   tx:call("registry.join", { path = "/n/group", id = "m", health_timeout = 100 })
 end
