@@ -74,6 +74,7 @@ struct rocks {
     uint64_t reopen_by_ms;   /* the writer's: until then it lets a compaction end; 0: unset */
     size_t largest;         /* the writer's: of what it has gathered so far */
     size_t block_bytes, block_bytes_most; /* the writer's: of new files, and so far */
+    bool refills_at_close; /* the reserve; not if a snapshot replaces the database */
     struct reserve reserve; /* the writer's */
     struct scrub audit;     /* the writer's */
     struct reclaim reclaim;

@@ -390,6 +390,9 @@ void rocks_close(struct rocks *r)
 {
     rocks_refresh(r);
     rocksdb_close(r->db);
+    /* An aborted compaction has freed space, which other programs could take before the restart. */
+    if (r->refills_at_close && r->reserve.bytes < r->reserve.target)
+        (void) reserve_keep(&r->reserve, r->reserve.target);
     if (r->dir_fd >= 0) close(r->dir_fd);
     destroy_options(r);
 }

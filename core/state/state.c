@@ -408,6 +408,7 @@ void state_close(struct state *s)
     freeze(s);
     stage_fini(&s->stage);
     snapshot_reader_fini(&s->snapshot_reader);
+    s->rocks.refills_at_close = true;
     close_layers(s);
     kv_overlay_fini(&s->dirty);
     free(s);
