@@ -7,6 +7,8 @@ import os
 import signal
 import subprocess
 import sys
+import time
+from typing import Optional
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
@@ -30,7 +32,9 @@ WAITS = {
     "a configuration": 'for v in c:config("/config"):follow() do end',
 }
 
-begin(90)
+ECHO_S = 0.1  # ECHO_MS in lua/client/signals.c
+
+begin(150)
 cluster = Cluster(1)
 
 
@@ -46,22 +50,34 @@ def start(code: str, ignored: int = 0) -> "subprocess.Popen[bytes]":
     return process
 
 
-def waiting(code: str, ignored: int = 0) -> "subprocess.Popen[bytes]":
-    """Starts the program, and returns once it has reported that it is ready and all its threads
-    sleep."""
+def start_holder(code: str, ignored: int = 0) -> "subprocess.Popen[bytes]":
     process = start(HOLDER + code, ignored)
     assert process.stderr is not None
     same(process.stderr.read(6), b"ready ", "what it said")
-
-    def sleeps() -> bool:
-        """It may also sleep before the wait begins, but only a wait catches SIGTERM."""
-        with open("/proc/%d/status" % process.pid, encoding="ascii") as file:
-            status = dict(line.split()[:2] for line in file if line.startswith(("State", "SigCgt")))
-        catches = int(status["SigCgt:"], 16) >> (signal.SIGTERM - 1) & 1
-        return status["State:"] == "S" and catches == 1
-    wait_for(sleeps, "it waits")
-    wait_for(sleeps, "it goes on waiting")
     return process
+
+
+def status(process: "subprocess.Popen[bytes]", field: str) -> str:
+    with open("/proc/%d/status" % process.pid, encoding="ascii") as file:
+        return next(line.split()[1] for line in file if line.startswith(field))
+
+
+def signal_in_wait(process: "subprocess.Popen[bytes]", number: int) -> float:
+    """Returns the time just before the signal. Only a wait catches SIGTERM. A loop makes several
+    waits, so the program is stopped from the check until the signal is pending."""
+    def sends() -> Optional[float]:
+        if status(process, "State") != "S":
+            return None
+        process.send_signal(signal.SIGSTOP)
+        wait_for(lambda: status(process, "State") == "T", "it is stopped")
+        handled = int(status(process, "SigCgt"), 16) | int(status(process, "SigIgn"), 16)
+        waits = all(handled >> (each - 1) & 1 for each in (signal.SIGTERM, number))
+        now = time.monotonic()
+        if waits:
+            process.send_signal(number)
+        process.send_signal(signal.SIGCONT)
+        return now if waits else None
+    return wait_for(sends, "it waits")
 
 
 def holder() -> object:
@@ -70,8 +86,8 @@ def holder() -> object:
 
 
 def ends(what: str, number: int) -> None:
-    process = waiting(WAITS[what])
-    process.send_signal(number)
+    process = start_holder(WAITS[what])
+    signal_in_wait(process, number)
     said = process.communicate(timeout=20)[1].decode()
     assert said.startswith("unwound "), "%s: %s" % (what, said)
     assert "interrupted" in said, "%s: %s" % (what, said)
@@ -90,19 +106,27 @@ def every_wait_is_ended_and_what_was_held_is_free() -> None:
 
 @rule
 def a_signal_that_comes_twice_is_one() -> None:
-    """timeout(1) signals a process and then its group. The lock must still be released."""
-    process = waiting(WAITS["a call"])
-    cluster.dev("pause", "--node", "1")
-    process.terminate()
-    assert process.stderr is not None
-    same(process.stderr.read(8), b"unwound ", "what it said")
-    process.terminate()
-    try:
-        process.wait(0.05)
-    except subprocess.TimeoutExpired:
-        pass
-    same(process.returncode, None, "it waits for the server")
-    cluster.dev("resume", "--node", "1")
+    """timeout(1) signals a process and then its group. The lock must still be released. Signals
+    that a busy machine delivers more than ECHO_S apart are two, so that attempt is repeated."""
+    def survives() -> "Optional[subprocess.Popen[bytes]]":
+        process = start_holder(WAITS["a call"])
+        cluster.dev("pause", "--node", "1")
+        began = signal_in_wait(process, signal.SIGTERM)
+        assert process.stderr is not None
+        same(process.stderr.read(8), b"unwound ", "what it said")
+        process.terminate()
+        wait_for(lambda: process.poll() is not None or not int(status(process, "ShdPnd"), 16),
+                 "it takes the signal")
+        try:
+            process.wait(0.02)
+        except subprocess.TimeoutExpired:
+            pass
+        is_alive, took = process.returncode is None, time.monotonic() - began
+        cluster.dev("resume", "--node", "1")
+        assert is_alive or took > ECHO_S, "it did not wait for the server"
+        return process if is_alive else None
+
+    process = wait_for(survives, "two signals arrive together")
     process.communicate(timeout=20)
     same(process.returncode, -signal.SIGTERM, "its end")
     same(holder(), None, "the holder")
@@ -111,8 +135,8 @@ def a_signal_that_comes_twice_is_one() -> None:
 @rule
 def a_program_that_catches_the_error_ends_all_the_same() -> None:
     """It sends the close, but does not wait for the response. An expiry would take over 6 s."""
-    process = waiting('while true do pcall(c.call, c, "queue.take", { path = "/queue" }) end')
-    process.send_signal(signal.SIGTERM)
+    process = start_holder('while true do pcall(c.call, c, "queue.take", { path = "/queue" }) end')
+    signal_in_wait(process, signal.SIGTERM)
     process.communicate(timeout=20)
     same(process.returncode, -signal.SIGTERM, "its end")
     wait_for(lambda: holder() is None, "the lock is released", 5)
@@ -120,8 +144,11 @@ def a_program_that_catches_the_error_ends_all_the_same() -> None:
 
 @rule
 def a_signal_that_is_ignored_ends_no_wait() -> None:
-    process = waiting('assert(c:lock("/mine")) c:lock("/mine", { wait_ms = 500 })', signal.SIGHUP)
-    process.send_signal(signal.SIGHUP)
+    process = start_holder('assert(c:lock("/taken"))', signal.SIGHUP)
+    signal_in_wait(process, signal.SIGHUP)
+    with cluster.connect(1) as connection:
+        grant = connection.call("query", "lock.holder", {"path": "/taken"})["value"]
+        connection.call("call", "lock.release", grant)
     same(process.communicate(timeout=20)[1], b"unwound ", "what it said")
     same(process.returncode, 0, "its end")
 
