@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 Driver = Union[ThreadDriver, "LoopDriver"]
+Operations = Sequence[Sequence[Any]]
 
 _FAILURE_LENGTH_MAX = 1024  # the queue keeps no more
 
@@ -86,6 +87,28 @@ class BaseClient:
         args = self._prefix.arguments(method, args, options)
         return ops.write_request(method, args, options, self._guard(guard), timeout)
 
+    def _check_release(self, grant: object) -> None:
+        if not isinstance(grant, BaseGrant) or grant.client is not self:
+            raise make_error("bad_params", "`release` must be a grant of this client, not "
+                                           f"{grant!r:.60}")
+        if grant._hold.kind.is_claim:
+            raise make_error("bad_params", "releasing a claim would give its item back: write "
+                                           "first, and then call done()")
+        grant._driver.require_owner()
+
+    def _last_write(self, operations: Operations, grant: BaseGrant, guard: Guard,
+                    timeout: Optional[float]) -> Write:
+        own = [(path, grant.token) for path in grant._hold.paths]
+        nodes = [*own, *(node for node in self._guard(guard) if node not in own)]
+        args = self._prefix.arguments("multi", (operations,), {})
+        return ops.write_request("multi", args, {}, nodes, timeout)
+
+    def _results(self, transaction: Write) -> List[Dict[str, Any]]:
+        if transaction.error:
+            raise transaction.error
+        results: List[Dict[str, Any]] = self._prefix.result("multi", transaction.result)["results"]
+        return results
+
     def _new_engine(self) -> Engine:
         if self._lazy:  # the environment may have been set after the import
             self._access = Access(*self._given)
@@ -142,6 +165,7 @@ class BaseGrant:
     _driver: Driver
     _hold: Hold
     _keeps = False  # a mutex has further acquisitions, so the end of a block releases nothing
+    _reentries = 0  # of a mutex, whose acquisitions share one grant
 
     @property
     def path(self) -> str:

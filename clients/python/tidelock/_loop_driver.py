@@ -97,11 +97,15 @@ class LoopDriver(Inheritable):
     def start(self, request: Request, command: Callable[..., object],
               *args: Any) -> asyncio.Future[None]:
         """Runs a command, and returns a future that is done when the request has finished."""
+        finished = self.latch(request)
+        self.post(command, *args)
+        return finished
+
+    def latch(self, request: Request) -> asyncio.Future[None]:
         self.require_loop()
         finished = request.future = self.loop.create_future()
         if self.engine.reporter:
             self.engine.reporter.observe(request)
-        self.post(command, *args)
         return finished
 
     def call_back(self, callback: Callable[[], object]) -> None:

@@ -10,7 +10,7 @@ from typing import (Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Cor
 from . import _operations as ops
 from ._access import Credentials, File, Servers
 from ._async_partitions import TaskPartitions
-from ._base import BaseClient
+from ._base import BaseClient, Operations
 from ._core.engine import Engine
 from ._core.request import Close
 from ._deployment import POLL_S, Deployment, Directory
@@ -24,7 +24,7 @@ from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncPartitio
 from .async_mutexes import AsyncMutex
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
-from .errors import LockLost, make_error
+from .errors import Error, LockLost, make_error
 from .mirrors import AsyncMirror
 from .telemetry import TelemetryHook
 from .values import Data, Leader, Node, State
@@ -148,6 +148,25 @@ class AsyncClient(BaseClient):
                      timeout: Optional[float] = None) -> None:
         """Deletes a node that has no children."""
         await self._run(ops.delete(self._full(path), version, self._guard(guard), timeout))
+
+    async def commit(self, operations: Operations, *, release: AsyncGrant, guard: Guard = IMPLICIT,
+                     timeout: Optional[float] = None) -> List[Dict[str, Any]]:
+        """Applies the operations of a ``multi``, and releases a grant in the same round trip.
+
+        The grant always guards the transaction, and is released even if that fails. Returns the
+        results of the operations. After a timeout, the release continues in the background.
+        A claim cannot be released this way.
+        """
+        self._check_release(release)
+        try:
+            transaction = self._last_write(operations, release, guard, timeout)
+        except Error:
+            if not release._reentries:
+                with contextlib.suppress(Error):
+                    await release._end(timeout)
+            raise
+        await release._commit(transaction, timeout)
+        return self._results(transaction)
 
     def watch(self, path: str, recursive: bool = False) -> AsyncWatch:
         """Watches a node, or with `recursive` a subtree. The node need not exist."""

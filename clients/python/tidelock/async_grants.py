@@ -13,6 +13,7 @@ from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Counter, Generator,
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
 from ._core.grants import Block, Hold
+from ._core.request import Write
 from ._guards import Fence, remove_fences
 from ._loop_driver import LoopDriver
 from .errors import Error
@@ -90,6 +91,21 @@ class AsyncGrant(BaseGrant):
         write = self._release_call(timeout, function, unused)
         await self._driver.start(write, self._driver.engine.grants.release, self._hold, write)
         return ops.loss_before_release(self._hold, write)
+
+    async def _commit(self, transaction: Write, timeout: Optional[float]) -> None:
+        """Returns when the transaction and the release have finished, in any way."""
+        driver = self._driver
+        decided = driver.latch(transaction)
+        release = None if self._reentries else self._release_call(timeout, "", False)
+        released = release and driver.latch(release)
+        driver.post(driver.engine.grants.commit, self._hold, transaction, release)
+        try:
+            await decided
+        except asyncio.CancelledError:
+            driver.post(driver.engine.withdraw, transaction)
+            raise
+        if released:
+            await released
 
     async def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
         """Ends the outermost block, and returns the error that replaces a success."""

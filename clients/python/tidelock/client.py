@@ -11,7 +11,7 @@ from typing import Any, Callable, Dict, Generator, Iterable, Iterator, List, Opt
 
 from . import _operations as ops
 from ._access import Credentials, File, Servers
-from ._base import BaseClient
+from ._base import BaseClient, Operations
 from ._core.engine import Engine
 from ._core.request import Close, Request
 from ._deployment import POLL_S, Deployment, Directory
@@ -22,7 +22,7 @@ from ._operations import Operation
 from ._partitions import ThreadPartitions
 from ._thread_driver import ThreadDriver
 from .cancel import wait_slices
-from .errors import LockLost, make_error
+from .errors import Error, LockLost, make_error
 from .grants import Grant, LoopTerm, Partition, ReadLock, Term, WriteLock, require_plain
 from .mirrors import Mirror
 from .mutexes import Mutex
@@ -166,6 +166,25 @@ class Client(BaseClient):
                timeout: Optional[float] = None) -> None:
         """Deletes a node that has no children."""
         self._run(ops.delete(self._full(path), version, self._guard(guard), timeout))
+
+    def commit(self, operations: Operations, *, release: Grant, guard: Guard = IMPLICIT,
+               timeout: Optional[float] = None) -> List[Dict[str, Any]]:
+        """Applies the operations of a ``multi``, and releases a grant in the same round trip.
+
+        The grant always guards the transaction, and is released even if that fails. Returns the
+        results of the operations. After a timeout, the release continues in the background.
+        A claim cannot be released this way.
+        """
+        self._check_release(release)
+        try:
+            transaction = self._last_write(operations, release, guard, timeout)
+        except Error:
+            if not release._reentries:
+                with contextlib.suppress(Error):
+                    release._end(timeout)
+            raise
+        release._commit(transaction, timeout)
+        return self._results(transaction)
 
     def watch(self, path: str, recursive: bool = False) -> Watch:
         """Watches a node, or with `recursive` a subtree. The node need not exist."""

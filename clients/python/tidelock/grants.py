@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple, TypeVar
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
 from ._core.grants import Block, Hold
+from ._core.request import Write
 from ._guards import Fence, remove_fences
 from ._thread_driver import ThreadDriver
 from .cancel import CancelScope, active_scopes, wait_slices
@@ -110,6 +111,20 @@ class Grant(BaseGrant):
             if not write.finished:
                 raise
         return ops.loss_before_release(self._hold, write)
+
+    def _commit(self, transaction: Write, timeout: Optional[float]) -> None:
+        """Returns when the transaction and the release have finished, in any way."""
+        driver = self._driver
+        release = None if self._reentries else self._release_call(timeout, "", False)
+        released = release and driver.latch(release)
+        try:
+            driver.perform(transaction, driver.engine.grants.commit, self._hold, transaction,
+                           release)
+        except Error as error:
+            if error is not transaction.error:  # it comes from a signal handler
+                raise
+        if released:
+            released.acquire()
 
     def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
         """Ends the outermost block, and returns the error that replaces a success."""

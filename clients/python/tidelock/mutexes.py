@@ -112,6 +112,7 @@ class _BaseMutex(Generic[G]):
         if grants:
             grants[-1].check()
             grants.append(grants[-1])
+            grants[-1]._reentries += 1
         return bool(grants)
 
     def _limit(self, blocking: Optional[bool], timeout: Optional[float],
@@ -163,6 +164,7 @@ class _BaseMutex(Generic[G]):
         grants = self._grants[owner]
         grant = grants.pop()
         grant._keeps = grant in grants
+        grant._reentries -= grant._keeps
         if not grants:
             del self._grants[owner]
         block = None if grant._keeps else self._plain.pop(grant, None)

@@ -233,6 +233,18 @@ class Grants:
                 self.engine.submit(hold.release_call())
         write.finish(None)
 
+    def commit(self, hold: Hold, write: Write, release: Optional[Write]) -> None:
+        """Sends a last write and the release together. Their numbers keep them in order."""
+        # The servers would accept the guard while another hold of a re-entrant lock remains.
+        loss = hold.loss()
+        if not self.engine.closing and (loss or hold.ended):
+            write.finish(None, make_error("guard_failed", (
+                f"the lock or other grant {hold.shown_path} was "
+                f"{f'lost ({loss})' if loss else 'already released'}, so nothing was written")))
+        self.engine.submit(write)
+        if release:
+            self.release(hold, release)
+
     def unreleased_error(self) -> Optional[Error]:
         """The error of a bare write. Any thread may have cleared `is_loose` since the expiry."""
         self.unreleased = {hold: None for hold in self.unreleased if hold.is_loose}
