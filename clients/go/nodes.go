@@ -59,6 +59,11 @@ func (c *Client) Write(ctx context.Context, method string, args []any, with ...O
 	if err := c.checkRecipePaths(method, args); err != nil {
 		return nil, err
 	}
+	if method == "multi" {
+		if grants, given := applyOptions(with)[releasingKey].([]*Grant); given {
+			return c.commitAndRelease(ctx, grants, args, with)
+		}
+	}
 	options := c.guardedOptions(ctx, with)
 	if method == "user.add" || method == "user.remove" { // the protocol has no guards for them
 		options, _ = c.checkedOptions(ctx, with)

@@ -15,6 +15,7 @@ const (
 	waitKey      = "(wait)"      // a time.Duration
 	unguardedKey = "(unguarded)" // drops the guards of the context
 	releaseKey   = "(release)"   // the function that releases a grant
+	releasingKey = "(releasing)" // the []*Grant that a transaction is to release
 	failureKey   = "(failure)"   // the error with which the method fails
 )
 
@@ -161,6 +162,9 @@ func checkOption(name string, value any) error {
 	}
 	if name == releaseKey {
 		return newError("bad_option", "the ReleaseWith option applies only to acquisitions")
+	}
+	if name == releasingKey {
+		return newError("bad_option", `the Releasing option applies only to Write with the method "multi"`)
 	}
 	if name == argumentsKey {
 		for argument := range asMap(value) {
