@@ -8,6 +8,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -64,12 +65,17 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
 
     /** Blocks until the request completes. If the result and an interrupt coincide, the result is returned. */
     Request.Reply run(Request request) {
+        return run(request, engine.requests::submit);
+    }
+
+    /** Like {@link #run(Request)}, for a caller that submits the request itself. It must not be a recipe call. */
+    Request.Reply run(Request request, Consumer<Request> submit) {
         if (Thread.currentThread().isInterrupted()) {
             throw interrupted();
         }
         var watch = begin(request);
         try {
-            await(request, limitOf(request));
+            await(request, submit);
             Request.Reply reply = resultOf(request.outcome);
             watch.stop(Telemetry.Type.REQUEST, null);
             return reply;
@@ -87,13 +93,14 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
         return engine.meter.start(request.operation(), request.path);
     }
 
-    private void await(Request request, long limit) {
+    private void await(Request request, Consumer<Request> submit) {
+        long limit = limitOf(request);
         try {
             if (request.isLimitProvisional) {
                 engine.requests.submit(request, limit);
                 request.outcome.get();
             } else {
-                engine.requests.submit(request);
+                submit.accept(request);
                 request.outcome.get(limit, TimeUnit.NANOSECONDS);
             }
         } catch (TimeoutException e) {

@@ -167,6 +167,20 @@ final class Connection {
         }
     }
 
+    /** Runs an action, and writes the requests that it sends together. */
+    void sendTogether(Runnable action) {
+        synchronized (outgoing) {
+            Thread previous = batcher;
+            batcher = Thread.currentThread();
+            try {
+                action.run();
+            } finally {
+                batcher = previous;
+                flush();
+            }
+        }
+    }
+
     private void flush() {
         if (isWriting || outgoing.isEmpty() || isClosed()) {
             return;

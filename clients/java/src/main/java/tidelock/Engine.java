@@ -156,6 +156,15 @@ final class Engine {
         }, params);
     }
 
+    /** Runs an action under the lock, and sends its requests in one socket write. */
+    synchronized void sendTogether(Runnable action) {
+        if (link == null) {
+            action.run();
+        } else {
+            link.sendTogether(action);
+        }
+    }
+
     /** Closes a connection. Whatever was pending on it continues on the next one. */
     synchronized void drop(Connection connection, String reason) {
         if (!connection.isClosed()) {

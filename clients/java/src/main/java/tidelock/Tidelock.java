@@ -263,12 +263,42 @@ public final class Tidelock implements AutoCloseable {
         }
 
         final void release(boolean isUnused) {
+            awaitRelease(startPlainRelease(isUnused), calls.timeoutNanos());
+        }
+
+        private CompletableFuture<Object> startPlainRelease(boolean isUnused) {
             boolean isFirst = releaser.compareAndSet(null, Thread.currentThread());
             var released = startRelease(hold.release, isUnused);
             if (isFirst) {
                 response = released;
             }
-            Threads.awaitUninterruptibly(released, calls.timeoutNanos());
+            return released;
+        }
+
+        /** Sends the release directly behind a write. Their sequence numbers keep that order through every retry. */
+        final void submitLastWrite(Request write) {
+            calls.engine().sendTogether(() -> {
+                if (!held()) { // the guard of a released re-entrant grant still matches
+                    throw TidelockException.of("guard_failed",
+                            "the grant " + path + " was lost or released before this transaction");
+                }
+                calls.engine().requests.submit(write);
+                startPlainRelease(false);
+            });
+        }
+
+        /** Releases the grant unless that has started, and waits. An exception would hide the write's outcome. */
+        final void releaseAfterLastWrite(long limitNanos) {
+            try {
+                startPlainRelease(false);
+                awaitRelease(response, limitNanos);
+            } catch (TidelockException e) {
+                Threads.logUnhandled("the release of " + path, e);
+            }
+        }
+
+        private static void awaitRelease(CompletableFuture<Object> released, long limitNanos) {
+            Threads.awaitUninterruptibly(released, limitNanos);
             Threads.finishBeforeExit(released);
             try {
                 if (released.isDone()) {

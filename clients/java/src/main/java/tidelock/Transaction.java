@@ -107,8 +107,39 @@ public final class Transaction {
      * @return the protocol's result for each operation
      */
     public List<Map<String, Object>> commit() {
-        var reply = calls.run(calls.write("multi", List.of(operations),
-                Values.with(commitOptions, "guard", guards.isEmpty() ? null : guards)));
+        return resultsOf(calls.run(request(guards)));
+    }
+
+    /**
+     * Sends the operations together with the release of a grant, which guards them. This saves a round trip and a disk
+     * sync. The method returns or throws after the grant has been released. The grant is released whether or not the
+     * transaction succeeds, and never before the transaction is decided. After a timeout, the release continues in the
+     * background. An error of the release itself is logged.
+     *
+     * @param grant a grant of this client. Any other fails with {@code bad_params}, and is not released
+     * @return the protocol's result for each operation
+     * @throws TidelockException.GuardFailed if the grant was already lost or released
+     */
+    public List<Map<String, Object>> commitAndRelease(Tidelock.Grant grant) {
+        if (grant == null || grant.calls.engine() != calls.engine()) {
+            throw Values.rejected("a transaction can release only a grant that this client has acquired");
+        }
+        long deadline = System.nanoTime() + calls.timeoutNanos();
+        var all = new ArrayList<>(guards);
+        grant.hold.paths.forEach(path -> all.add(new Guard(grant, path)));
+        try {
+            return resultsOf(calls.run(request(all), grant::submitLastWrite));
+        } finally {
+            grant.releaseAfterLastWrite(deadline - System.nanoTime());
+        }
+    }
+
+    private Request request(List<Guard> sentGuards) {
+        return calls.write("multi", List.of(operations),
+                Values.with(commitOptions, "guard", sentGuards.isEmpty() ? null : sentGuards));
+    }
+
+    private List<Map<String, Object>> resultsOf(Request.Reply reply) {
         return Values.list(calls.prefix().result("multi", reply).get("results")).stream().map(Values::map).toList();
     }
 }
