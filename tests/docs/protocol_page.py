@@ -1,12 +1,12 @@
 """protocol_page.py -- condenses the output of `tidelockd --print-protocol` for the manual.
 
-Each method becomes one row of a table, and the list of errors becomes a link. Only `multi` keeps
-its full description, because applications build that request by hand.
+Each method becomes one row of a table, and text that another page has becomes a link. Only `multi`
+keeps its full description, because applications build that request by hand.
 """
 import re
 from typing import Dict, List, Tuple
 
-from markdown_tables import markdown_table
+from markdown_tables import markdown_table, parse_table
 
 Parameters = Dict[str, str]  # the type of each name
 
@@ -36,16 +36,27 @@ PERMISSIONS = {
 SUMMARIES = {
     "session.ack": "Acknowledges the results of writes, so that the servers can discard them.",
 }
+# The methods behind the operator's commands. The page leaves their results to --print-protocol.
+ADMINISTRATIVE = re.compile(r"(member|user|quota|backup)\..*|(client|session|lock)\.list|top|slow"
+                            r"|recipe\.(stats|waiting|log)|mirror\.(enable|disable|list)|status"
+                            r"|session\.end|history\.erase|transfer|upgrade|certificates")
+# Passages that other pages have, and their replacements.
+REPEATED = {
+    r"## Limits\n.*": "",
+    r"A mirror is a client's copy.*?(?=\n\n## )":
+    "[Writing a client](../../clients/WRITING.md#linearizable-mirrors) describes `mirror.lease`,\n"
+    "`mirror.release` and the notification `recall`.",
+    r"A slow client gets its events.*?\n\n": "",
+    r"Paths under `/tidelock` are reserved.*?\n\n": "",
+}
+FEATURE_TABLE = re.compile(r"\n\n(\| Feature \|.*?)(?=\n\n)", re.S)
 LEGEND = """\
-`tidelockd --print-protocol` explains every argument, option and result field.
 A `path` is a str, and the argument `data` is str, bin or nil. Any other parameter without a type is
 an unsigned integer.
 
 %s
-The last column applies only if access control is enabled. *None* means that the method needs no
-authentication. *Any user* means that it needs authentication, but no permission. *Per node* means
-that it needs permissions on the nodes that it accesses. A named permission must be granted on `/`,
-and `admin` includes the others.
+With access control, *any user* needs only authentication, and *per node* needs permissions on the
+accessed nodes. A named permission must be granted on `/`, and `admin` includes the others.
 
 """
 
@@ -94,14 +105,31 @@ def method(section: str) -> Tuple[List[str], str]:
     return [request, summary, result, PERMISSIONS.get(permission, permission)], text
 
 
+def without_repetitions(text: str) -> str:
+    for pattern, replacement in REPEATED.items():
+        text, count = re.subn(pattern, replacement, text, flags=re.S)
+        assert count == 1, "the protocol's description no longer matches " + pattern
+    return FEATURE_TABLE.sub(
+        lambda found: "\n%s." % ", ".join(row[0] for row in parse_table(found[1])), text).rstrip()
+
+
+def method_tables(rows: Dict[str, List[str]]) -> str:
+    administrative = [row for name, row in rows.items() if ADMINISTRATIVE.fullmatch(name)]
+    return (markdown_table(["Request and options", "Purpose", "Result", "Permission"],
+                           (row for row in rows.values() if row not in administrative))
+            + "\n### Methods for administration and diagnostics\n\n"
+            + markdown_table(["Request and options", "Purpose", "Permission"],
+                             (row[:2] + row[3:] for row in administrative)))
+
+
 def condensed(printed: str) -> str:
     introduction, rest = printed.split("\n## Methods\n\n### ")
     methods = {section.split()[0]: method(section)
                for section in rest[:rest.index("## Errors\n")].split("### ")}
     groups = "".join("- The *%s* are %s.\n" % (group, ", ".join(listed(members)))
                      for group, members in OPTION_GROUPS.items())
-    page = (introduction[introduction.index("## Messages"):] + "\n## Methods\n\n" + LEGEND % groups
-            + markdown_table(["Request and options", "Purpose", "Result", "Permission"],
-                             (row for row, _ in methods.values()))
+    page = (without_repetitions(introduction[introduction.index("## Messages"):])
+            + "\n\n## Methods\n\n" + LEGEND % groups
+            + method_tables({name: row for name, (row, _) in methods.items()})
             + "\n### multi\n\n" + methods["multi"][1])
     return page.replace("(#errors)", "(errors.md)").rstrip() + "\n"

@@ -1,7 +1,8 @@
 """recipe_page.py -- condenses the output of `tidelock recipe doc --markdown` for the manual.
 
 A recipe becomes a table of functions, a list of arguments and result fields, and a list of error
-codes. A description that several functions share appears once.
+codes. A description that several functions share appears once, and names these functions only if
+others use the field differently.
 """
 import re
 from typing import Dict, List, NamedTuple, Tuple
@@ -15,7 +16,11 @@ COMMON_FIELDS = {
     "`delay`": re.compile(r"The lock delay, in milliseconds \(default 5000\)\..*"),
     "`result.released`": re.compile(r"(False|True only) if .* with this token\.|The same as .*"),
     "`result.resting`": re.compile(r"True (if the lock is in its|during the) lock delay.*"),
+    "`after`": re.compile(r"The `after` of the previous page\."),
+    "`limit`": re.compile(r"The maximum number of \w+ to return \(default 200\)\."),
 }
+# The page's section "config" defines these fields as INFO.
+VERSION_INFO = re.compile(r"\{size, time, version, zxid, ([^{}]*?)session\?, ([^{}]*?)user\?\}")
 GRANT = re.compile(r" The result is an? (exclusive )?grant(, which `[\w.]+` releases)?\.")
 USUAL_TYPE = re.compile(r"\b(?:(path\??): path|(data\??): bytes|((?:id|item|user)\??): string)\b")
 TRY_ARGUMENT = re.compile(r"If true, the call returns nil instead of waiting[ \w]*\.")
@@ -39,8 +44,8 @@ class Tables(NamedTuple):
 
 def short_type(text: str) -> str:
     """Omits the types that the page's section "Conventions" declares to be the default."""
-    text = USUAL_TYPE.sub(r"\1\2\3", text)
-    return re.sub(r": (integer|natural)(?=[,}])", "", text)
+    text = re.sub(r": (integer|natural)(?=[,}])", "", USUAL_TYPE.sub(r"\1\2\3", text))
+    return VERSION_INFO.sub(r"{INFO, \1\2}", text).replace(", }", "}")
 
 
 def add_field(function: str, field: Tuple[str, str, str], fields: Shared) -> None:
@@ -108,11 +113,21 @@ def arguments_first(item: Tuple[Tuple[str, ...], List[str]]) -> Tuple[bool, str]
     return name.startswith("`result."), name.strip("`")
 
 
-def shared_list(title: str, shared: Shared) -> str:
-    """Each item has a name, its type or details, the functions that it applies to, and a text."""
+def functions_with(field: str, rows: List[List[str]]) -> List[str]:
+    """Returns the functions of the table that have this argument or result field."""
+    is_result, _, name = field.strip("`").rpartition(".")
+    return [row[0].split("`")[1] for row in rows
+            if re.search(r"[{ ]%s[?:,}]" % name, row[2 if is_result else 0])]
+
+
+def shared_list(title: str, shared: Shared, rows: List[List[str]]) -> str:
+    """Each item has a name, its type or details, and a text. It lists the functions that it
+    applies to, unless the table `rows` shows them."""
     items = []
     for (name, kind, text), functions in sorted(shared.items(), key=arguments_first):
-        head = "%s in %s" % (name, ", ".join("`%s`" % function for function in functions))
+        head = name
+        if functions != functions_with(name, rows):
+            head += " in " + ", ".join("`%s`" % function for function in functions)
         if kind:
             head += " (%s)" % re.sub(r" \(([^()]*)\)$", r", \1", kind)
         items.append("- %s: %s\n" % (head, text) if text else "- %s\n" % head)
@@ -124,4 +139,5 @@ def condensed(printed: str) -> str:
     for section in re.split(r"^### ", printed, flags=re.M)[1:]:
         add_function(section, tables)
     return (markdown_table(["Function and arguments", "Description", "Result"], tables.functions)
-            + shared_list("Fields", tables.fields) + shared_list("Errors", tables.errors))
+            + shared_list("Fields", tables.fields, tables.functions)
+            + shared_list("Errors", tables.errors, []))
