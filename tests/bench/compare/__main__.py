@@ -1,5 +1,6 @@
 """The program behind tests/bench/compare.sh: options, the order of things, what is kept."""
 import argparse
+import contextlib
 import copy
 import json
 import os
@@ -14,11 +15,14 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import document  # noqa: E402
 import figures   # noqa: E402
 import measure   # noqa: E402
-from rows import GROUPS, LOADS, OUTAGE, BIG, loads_of  # noqa: E402
-from systems import SYSTEMS, Missing, end_children  # noqa: E402
+from rows import (ALL, FULL, GROUPS, IDLE, IDLE_CPU, LOADS, ONE, OUTAGE, SECURED,  # noqa: E402
+                  loads_of, stages)
+from secured_systems import SECURED_SYSTEMS  # noqa: E402
+from systems import SERVERS, SYSTEMS, Missing, end_children  # noqa: E402
 
 KEPT = ("systems", "rows", "rounds", "seconds", "warmup", "jvm_warmup", "outages", "nodes")
 ATTEMPTS = 3
+SETTLE_S = 3
 ENDS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -41,11 +45,12 @@ def options(argv):
     parser.add_argument("--systems", type=words(SYSTEMS), default=list(SYSTEMS))
     parser.add_argument("--rows", type=words(GROUPS), default=list(GROUPS))
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=4, help="that a load is measured")
-    parser.add_argument("--warmup", type=int, default=2)
+    parser.add_argument("--seconds", type=int, default=2, help="that a load is measured")
+    parser.add_argument("--warmup", type=float, default=0.5, metavar="SECONDS",
+                        help="before each load; rounded down for `tidelock bench`")
     parser.add_argument("--jvm-warmup", type=int, default=90, metavar="SECONDS",
-                        help="limits how long ZooKeeper's JIT compilers are waited for in a round")
-    parser.add_argument("--outages", type=int, default=5)
+                        help="limits how long a ZooKeeper cluster's JIT compilers are waited for")
+    parser.add_argument("--outages", type=int, default=3)
     parser.add_argument("--nodes", type=int, default=1000000)
     parser.add_argument("--dir", default=None, help="where the servers' data goes: a disk")
     parser.add_argument("--out", default=None,
@@ -58,11 +63,16 @@ def options(argv):
     return parser.parse_args(argv)
 
 
+def label(row, variant):
+    return "%s%s, %s" % ("secured " if row in SECURED else "", variant, row.title)
+
+
 class Run:
     def __init__(self, args, folder, versions):
         self.args, self.folder, self.versions = args, folder, versions
         self.results, self.limits, self.begun = {}, [], time.monotonic()
         self.warmups, self.failures = [], []
+        self.jvms = None  # the ZooKeeper cluster that is warmed up
         self.whole = None  # what was known after the last round that came to its end
 
     def say(self, text):
@@ -81,11 +91,11 @@ class Run:
         """A figure that could not be had is a gap in the table, said here, and no end."""
         self.results.setdefault(row.key, {}).setdefault(variant, []).append(result or {})
         shown = figures.show(row.figure, (result or {}).get(row.figure))
-        self.say("%s, %s: %s" % (variant, row.title, shown or "no figure"))
+        self.say("%s: %s" % (label(row, variant), shown or "no figure"))
 
-    def attempt(self, what, work):
+    def attempt(self, what, work, attempts=ATTEMPTS):
         """The result of the first attempt that has one, or None."""
-        for _ in range(ATTEMPTS):
+        for _ in range(attempts):
             try:
                 return work()
             except Exception as error:  # one figure less, but not all that was measured before
@@ -93,49 +103,82 @@ class Run:
                 self.failures.append(what)
         return None
 
-    def turn(self, number):
+    def turn(self, number, kinds=SYSTEMS):
         """The systems of a round, each time beginning with another, so that whatever else
         the machine does falls on all of them."""
         names = self.args.systems
-        return [SYSTEMS[names[(number + i) % len(names)]] for i in range(len(names))]
+        return [kinds[names[(number + i) % len(names)]] for i in range(len(names))]
 
-    def started(self, kind, work):
+    @contextlib.contextmanager
+    def running(self, kind):
         system = kind(self.folder)
         try:
             system.start()
-            return work(system)
+            yield system
         finally:
             system.stop()
 
-    def loads(self, number):
-        rows = [row for row in LOADS if row.group in self.args.rows]
-        if not rows:
-            return
-        self.limits.append(measure.machine(self.folder))
-        self.say("round %d: the machine: %s" % (number + 1, self.limits[-1]))
-        for kind in self.turn(number):
-            found = dict.fromkeys(loads_of(kind.name, rows, self.args.systems))
-            self.attempt(kind.name + ", new servers", lambda k=kind, f=found: self.started(
-                k, lambda system: self.load_rows(system, f)))
-            for (row, variant), result in found.items():
-                self.keep(row, variant, result)
-        self.round_ended()
+    def started(self, kind, work):
+        with self.running(kind) as system:
+            return work(system)
+
+    def loads(self, kinds, all_rows):
+        rows = [row for row in all_rows if row.group in self.args.rows]
+        if rows and not self.limits:
+            self.limits.append(measure.machine(self.folder))
+            self.say("the machine: %s" % self.limits[-1])
+        for stage in stages(rows):
+            for number in range(self.args.rounds):
+                for kind in self.turn(number, kinds):
+                    self.load_turn(kind, stage, rows)
+                self.round_ended()
+        self.stop_jvms()
+
+    def load_turn(self, kind, rows, warmup_rows):
+        """Each attempt measures the loads that have no result yet."""
+        found = dict.fromkeys(loads_of(kind.name, rows, self.args.systems))
+
+        def work():
+            if kind.name == "zookeeper":
+                self.load_rows(self.warm_jvms(kind, warmup_rows), found)
+            else:
+                self.started(kind, lambda system: self.load_rows(system, found))
+        for _ in range(ATTEMPTS):
+            if None in found.values():
+                self.attempt(kind.name + ", servers", work, 1)
+        for (row, variant), result in found.items():
+            self.keep(row, variant, result)
 
     def load_rows(self, system, found):
-        """Measures the loads that have no result yet. Raises if one is still left."""
-        missing = [key for key, result in found.items() if result is None]
-        if system.name == "zookeeper":
-            self.warmups.append(measure.warm_up(
-                system, [row.warmup_load for row, _ in missing], self.args.jvm_warmup))
-            self.say("the JVMs' warm-up: %s" % self.warmups[-1])
-        for row, variant in missing:
+        for row, variant in [key for key, result in found.items() if result is None]:
             found[row, variant] = self.attempt(
-                "%s, %s" % (variant, row.title), lambda v=variant, r=row:
-                measure.load(system, v, r.load, self.args.seconds, self.args.warmup))
+                label(row, variant), lambda v=variant, r=row:
+                measure.load(system, v, r.load, self.args.seconds, self.args.warmup), 1)
             if found[row, variant] is None:
                 system.await_leader()  # raises if the other loads would fail too
-        if None in found.values():
-            raise RuntimeError("a load failed %d times" % ATTEMPTS)
+
+    def warm_jvms(self, kind, rows):
+        """A warm-up takes over a minute, so its cluster is kept
+        unless a server exits. It idles during the other systems' turns."""
+        if self.jvms and len(self.jvms.pids) == SERVERS:
+            return self.jvms
+        self.stop_jvms()
+        self.jvms = kind(self.folder)
+        try:
+            self.jvms.start()
+            warmup = measure.warm_up(self.jvms, [row.warmup_load for row in rows],
+                                     self.args.jvm_warmup)
+        except Exception:
+            self.stop_jvms()
+            raise
+        self.warmups.append(dict(warmup, cluster=kind.__name__))
+        self.say("the JVMs' warm-up: %s" % self.warmups[-1])
+        return self.jvms
+
+    def stop_jvms(self):
+        if self.jvms:
+            self.jvms.stop()
+        self.jvms = None
 
     def outages(self):
         for number in range(self.args.outages if OUTAGE.group in self.args.rows else 0):
@@ -145,22 +188,35 @@ class Run:
                 self.keep(OUTAGE, kind.name, result)
             self.round_ended()
 
-    def nodes(self):
-        if BIG[0].group not in self.args.rows:
+    def idle(self):
+        def work():
+            with contextlib.ExitStack() as stack:
+                systems = [stack.enter_context(self.running(kind)) for kind in self.turn(0)]
+                return measure.idle(systems, SETTLE_S)
+        if IDLE.group not in self.args.rows:
             return
-        for kind in self.turn(0):
-            found = self.attempt(kind.name + ", nodes", lambda k=kind: self.started(
-                k, lambda system: measure.nodes(system, self.args.nodes, 3)))
-            for row in BIG:
-                self.keep(row, kind.name, (found or {}).get(row.key))
+        found = self.attempt("idle servers", work) or {}
+        for name in self.args.systems:
+            for row in (IDLE, IDLE_CPU):
+                self.keep(row, name, found.get(name, {}).get(row.key))
         self.round_ended()
+
+    def nodes(self):
+        """Each system's rows are saved at once, because a peer takes over a minute."""
+        for kind in self.turn(0) if FULL.group in self.args.rows else ():
+            found = self.attempt(kind.name + ", nodes", lambda k=kind: self.started(
+                k, lambda system: measure.nodes(system, self.args.nodes, SETTLE_S)), 2)
+            for row in (FULL, ONE, ALL):
+                self.keep(row, kind.name, (found or {}).get(row.key))
+            self.round_ended()
 
     def all(self):
         """The exit status. An interruption loses the round that it falls into."""
         try:
-            for number in range(self.args.rounds):
-                self.loads(number)
+            self.loads(SYSTEMS, LOADS)
+            self.loads(SECURED_SYSTEMS, SECURED)
             self.outages()
+            self.idle()
             self.nodes()
         except Interrupted as interruption:
             self.say("interrupted: the rounds before this one are kept")

@@ -5,10 +5,22 @@ from collections import Counter
 
 import chart
 import figures
-from rows import LOADS
+from rows import LOADS, SECURED
 
 TITLE = "Three servers and the load on one machine, every write synced, 100-byte values"
 DOC_BEGIN, DOC_END = "<!-- compare.sh: begin -->", "<!-- compare.sh: end -->"
+
+
+def warmup_line(warmups):
+    """Results whose warm-ups name no cluster had new JVMs in each round."""
+    if "cluster" not in warmups[0]:
+        seconds, share = (figures.median([warmup[name] for warmup in warmups])
+                          for name in ("seconds", "compiler_share"))
+        return ("In each round, ZooKeeper first ran the loads for %.0f s. By then, its JIT "
+                "compilers used %.0f %% of its CPU time." % (seconds, 100 * share))
+    return ("ZooKeeper first ran the loads for at least %.0f s. By then, its JIT compilers used at "
+            "most %.0f %% of its CPU time." % (min(w["seconds"] for w in warmups),
+                                               100 * max(w["compiler_share"] for w in warmups)))
 
 
 def conditions(data):
@@ -18,15 +30,12 @@ def conditions(data):
              "Machine: %d cores (%s)." % (machine["cores"], machine["processor"])]
     if data["limits"]:
         sync = figures.median([limits.get("sync_p50_us") for limits in data["limits"]])
-        rounds = max(len(found) for row in LOADS
+        rounds = max(len(found) for row in LOADS + SECURED
                      for found in data["results"].get(row.key, {"": []}).values())
         lines += ["A disk sync takes %s." % figures.show("sync_us", sync),
                   "Each load shows the median of %d rounds of %d s." % (rounds, options["seconds"])]
     if data.get("jvm_warmups"):
-        seconds, share = (figures.median([warmup[name] for warmup in data["jvm_warmups"]])
-                          for name in ("seconds", "compiler_share"))
-        lines.append("In each round, ZooKeeper first ran the loads for %.0f s. By then, its JIT "
-                     "compilers used %.0f %% of its CPU time." % (seconds, 100 * share))
+        lines.append(warmup_line(data["jvm_warmups"]))
     if data.get("failures"):
         lines.append("Attempts without a result: " + "; ".join(
             "%s (%d)" % item for item in sorted(Counter(data["failures"]).items())) + ".")
@@ -34,16 +43,18 @@ def conditions(data):
 
 
 def tables(data, show, targets=True):
-    """`targets`: whether to include the project's own goals and the machine's limits, which the
-    manual omits."""
+    """`targets`: whether to include the project's own goals, the machine's limits and the CPU
+    times, which the manual omits."""
     results = data["results"]
     parts = [("Throughput, latency and resource use", figures.comparison(results)),
+             ("With TLS and permissions, as an ordinary user without a rate limit", figures.secured(results)),
              ("The same ZooKeeper requests to both systems", figures.port(results))]
     if targets:
         parts.append(("Targets", figures.judgement(results, data["machine"]["cores"])))
     if targets and data["limits"]:
         parts.append(("Tidelock compared with the limits of the machine", figures.limits(results, data["limits"])))
-    parts.append(("CPU time per operation in microseconds (all three servers / the load generator)", figures.costs(results)))
+    if targets:
+        parts.append(("CPU time per operation in microseconds (all three servers / the load generator)", figures.costs(results)))
     return "\n".join([conditions(data)] + ["%s:\n\n%s" % (title, show(lines))
                                            for title, lines in parts if len(lines) > 1])
 

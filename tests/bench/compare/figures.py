@@ -1,7 +1,7 @@
 """figures.py -- from single measurements to medians, ratios and tables. No I/O."""
 import statistics
 
-from rows import PEERS, PORT, ROWS, VARIANTS
+from rows import PEERS, PORT, ROWS, SECURED, VARIANTS
 
 
 def median(values):
@@ -100,6 +100,15 @@ def comparison(results):
     lines += [[row.title] + [cell(results, row, v) for v in variants] +
               [times(advantage(results, row))] for row in rows_of(results)]
     return lines if any(line[-1] for line in lines[1:]) else [line[:-1] for line in lines]
+
+
+def secured(results):
+    """The loads with TLS and permissions."""
+    rows = [row for row in SECURED if results.get(row.key)]
+    systems = [v for v in VARIANTS if any(v in results[row.key] for row in rows)]
+    return [["load", *systems, "advantage"]] + [
+        [row.title, *(show(row.figure, figure(results, row, v, row.figure)) for v in systems),
+         times(advantage(results, row))] for row in rows]
 
 
 def port(results):

@@ -16,8 +16,10 @@ LIMITS = os.path.join(wire.BIN, "bench-limits")
 TICK_US = 1000000 // os.sysconf("SC_CLK_TCK")
 SAMPLE_S = 0.05
 EDGE_S = 0.3       # at the end of a load, where connections close
-OUTAGE_S, OUTAGE_WARMUP_S, KILL_AFTER_S = 6, 1, 1
-BIG_LIMIT_S = 900
+OUTAGE_S, OUTAGE_WARMUP_S, KILL_AFTER_S = 2, 1, 0.5
+GRACE_S = 20       # for a load to connect and to prepare its nodes
+FILL_PER_S_MIN = 4000
+RESTART_S_MAX = 60
 IDLE_S = 10
 WARM_SHARE = 0.05  # of a JVM's CPU time, that its compilers may still use
 
@@ -62,17 +64,19 @@ class Usage(threading.Thread):
                 "client_cpu_us": (inside[-1][2] - inside[0][2]) / count}
 
 
-def run_load(command, system, seconds):
+def run_load(command, system, seconds, warmup=0):
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                text=True, stdin=subprocess.DEVNULL)
     usage = Usage(system.pids, process.pid)
     usage.start()
     try:
-        out, err = process.communicate(timeout=seconds + 120)
-    except BaseException:
+        out, err = process.communicate(timeout=warmup + seconds + GRACE_S)
+    except BaseException as error:
         usage.ended.set()
         process.kill()
         process.wait()
+        if isinstance(error, subprocess.TimeoutExpired):
+            raise RuntimeError(str(error)) from error
         raise
     if not out:
         usage.ended.set()
@@ -90,6 +94,8 @@ def flags_of(load):
 def load(system, variant, what, seconds, warmup):
     """The figures of one load. Raises RuntimeError if a peer completed no operation, so that it
     gets another attempt. For Tidelock, that counts as a result."""
+    if variant == "tidelock":
+        warmup = int(warmup)  # `tidelock bench` takes whole seconds
     flags = flags_of(what) + ["--seconds", str(seconds), "--warmup", str(warmup)]
     leader = system.await_leader()
     if variant == "tidelock":
@@ -99,7 +105,7 @@ def load(system, variant, what, seconds, warmup):
         command = [LOAD, "zookeeper", what["op"], "--servers", system.zookeeper_address(leader)]
     else:
         command = [LOAD, system.name, what["op"], "--servers", system.address(leader)]
-    result = run_load(command + flags, system, seconds)
+    result = run_load(command + flags + system.client_flags(), system, seconds, warmup)
     if not result["ops_per_s"] and system.name != "tidelock":
         raise RuntimeError("no operation completed")
     return result
@@ -144,9 +150,12 @@ def outage(system):
         first = process.stderr.readline()
         if first.strip() != "measuring":
             raise RuntimeError("outage: " + first + process.stderr.read())
+        begun = time.monotonic()
         time.sleep(KILL_AFTER_S)  # the gap is found wherever it lies: room around it
         system.kill(system.await_leader())
-        out, _ = process.communicate(timeout=OUTAGE_S + 60)
+        if time.monotonic() - begun > OUTAGE_S - KILL_AFTER_S:
+            raise RuntimeError("outage: the leader was killed too late")
+        out, _ = process.communicate(timeout=OUTAGE_S + GRACE_S)
     except BaseException:
         process.kill()
         process.wait()
@@ -159,7 +168,7 @@ def outage(system):
 def probe(system, server, since):
     """Seconds until a write through that server succeeds."""
     done = subprocess.run([LOAD, system.name, "probe", "--servers", system.address(server)],
-                          capture_output=True, text=True, timeout=BIG_LIMIT_S)
+                          capture_output=True, text=True, timeout=RESTART_S_MAX)
     if done.returncode != 0:
         raise RuntimeError("probe: " + done.stderr)
     return time.monotonic() - since
@@ -186,29 +195,30 @@ def most_resident(system):
     return max(map(resident_mb, system.pids))
 
 
-def most_busy(system, seconds):
-    """Percent of a core that the server takes which takes most."""
-    before = [cpu_us(pid) for pid in system.pids]
-    time.sleep(seconds)
-    after = [cpu_us(pid) for pid in system.pids]
-    return max(b - a for a, b in zip(before, after)) / seconds / 1e4
+def idle(systems, settle):
+    """For each system, a result for each row, of the server that uses most. Idle clusters do not
+    disturb each other, so they are measured together."""
+    time.sleep(settle)
+    memory = {system: most_resident(system) for system in systems}
+    before = {pid: cpu_us(pid) for system in systems for pid in system.pids}
+    time.sleep(IDLE_S)
+    percent = {pid: (cpu_us(pid) - then) / IDLE_S / 1e4 for pid, then in before.items()}
+    return {system.name: {"idle-memory": {"idle_mb": memory[system]},
+                          "idle-cpu": {"idle_percent": max(map(percent.get, system.pids))}}
+            for system in systems}
 
 
 def nodes(system, count, settle):
-    """Memory idle and with `count` nodes of 100 bytes, of the server that uses most; then
-    restarts. A result for each row."""
-    time.sleep(settle)
-    idle, percent = most_resident(system), most_busy(system, IDLE_S)
+    """Memory with `count` nodes of 100 bytes, of the server that uses most; then restarts. A
+    result for each row."""
     leader = system.address(system.await_leader())
     fill = [LOAD, system.name, "create", "--servers", leader, "--clients", "12", "--depth",
             "50", "--warmup", "0", "--count", str(count)]
-    filled = run_load(fill, system, BIG_LIMIT_S)
+    filled = run_load(fill, system, count / FILL_PER_S_MIN)
     time.sleep(settle)
     full = most_resident(system)
     one = restart_one(system)
-    return {"idle-memory": {"idle_mb": idle},
-            "full-memory": {"full_mb": full, "fill_per_s": filled["ops_per_s"]},
-            "idle-cpu": {"idle_percent": percent},
+    return {"full-memory": {"full_mb": full, "fill_per_s": filled["ops_per_s"]},
             "restart-one": {"one_s": one}, "restart-all": {"all_s": restart_all(system)}}
 
 

@@ -65,6 +65,10 @@ LOADS = (
         must=[rate(18000)]),
 )
 
+# These loads also run with TLS and permissions.
+SECURED = tuple(Row("secured-" + row.key, "secured", row.title, row.figure, **row.load)
+                for row in LOADS if row.group in ("set", "get", "lock"))
+
 OUTAGE = Row("outage", "outage", "write outage after kill -9 of the leader",
              figure="gap_ms", must=[at_most("gap_ms", 150, "150 ms"),
                                     at_most("gap_ms_max", 300, "300 ms at most")])
@@ -80,18 +84,25 @@ ALL = Row("restart-all", "nodes", "time to restart all three servers", figure="a
 BIG = (IDLE, IDLE_CPU, FULL, ONE, ALL)
 
 ROWS = LOADS + (OUTAGE,) + BIG
-GROUPS = tuple(dict.fromkeys(row.group for row in ROWS))
+GROUPS = tuple(dict.fromkeys(row.group for row in ROWS + SECURED))
 
 RECIPES = ("counter", "lock", "queue")
 
 
+def stages(rows):
+    """The rows in groups, each of which finishes all its rounds before the next begins. Creates
+    come last, because their nodes would slow down ZooKeeper's snapshots in the other rows."""
+    groups = ([row for row in rows if row.group != "create"],
+              [row for row in rows if row.group == "create"])
+    return [group for group in groups if group]
+
+
 def loads_of(system, rows, systems):
-    """Each (row, variant) of a system, in the order in which they are measured. Creates come
-    last, because their nodes would slow down the snapshots that ZooKeeper takes in other rows."""
-    for row in sorted(rows, key=lambda r: r.group == "create"):
+    """Each (row, variant) of a system, in the order in which they are measured."""
+    for row in rows:
         is_recipe = row.load["op"] in RECIPES
-        if system == "etcd" and is_recipe and row.group != "lock":
+        if system == "etcd" and is_recipe and row.load["op"] != "lock":
             continue  # its server has a lock service, but no counter or queue
         yield row, system
-        if system == "tidelock" and (is_recipe or "zookeeper" in systems):
+        if system == "tidelock" and row not in SECURED and (is_recipe or "zookeeper" in systems):
             yield row, CLIENTS if is_recipe else PORT

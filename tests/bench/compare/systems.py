@@ -144,6 +144,10 @@ class System:
                         self.name, out.read()[-500:]))
         return self.leader() is not None
 
+    def client_flags(self):
+        """The credentials for a load generator."""
+        return []
+
     def command(self, server):
         raise NotImplementedError
 
@@ -209,11 +213,13 @@ class ZooKeeper(System):
         java = subprocess.run(["java", "--version"], capture_output=True, text=True, check=True)
         return "ZooKeeper %s (Java %s)" % (number, java.stdout.split()[1])
 
+    def client_settings(self, server):
+        return ["clientPort=%d" % self.port(server), "clientPortAddress=127.0.0.1"]
+
     def start_one(self, server):
         config = ["tickTime=2000", "initLimit=10", "syncLimit=5",
                   "dataDir=%s/data" % self.folder(server),
-                  "clientPort=%d" % self.port(server),
-                  "clientPortAddress=127.0.0.1", "admin.enableServer=false",
+                  *self.client_settings(server), "admin.enableServer=false",
                   "4lw.commands.whitelist=srvr", "maxClientCnxns=0",
                   "globalOutstandingLimit=10000"]  # the default would throttle pipelined loads
         config += ["server.%d=%s:%s" % (i + 1, self.dialed(i), self.dialed(i, 2).split(":")[1])
@@ -234,14 +240,18 @@ class ZooKeeper(System):
                 "org.apache.zookeeper.server.quorum.QuorumPeerMain",
                 os.path.join(self.folder(server), "zoo.cfg")]
 
+    def connect(self, server):
+        return socket.create_connection(("127.0.0.1", self.port(server)), 2)
+
     def leads(self, server):
-        with socket.create_connection(("127.0.0.1", self.port(server)), 2) as s:
+        with self.connect(server) as s:
             s.sendall(b"srvr")
             return b"Mode: leader" in s.recv(4096)
 
 
 class Etcd(System):
     name = "etcd"
+    scheme = "http"
 
     @staticmethod
     def program():
@@ -257,14 +267,15 @@ class Etcd(System):
         return done.stdout.splitlines()[0].replace("Version: ", "")
 
     def command(self, server):
-        peers = ",".join("e%d=http://%s" % (i + 1, self.dialed(i)) for i in range(SERVERS))
-        client = "http://" + self.address(server)
-        peer = "http://127.0.0.1:%d" % self.port(server, 1)
+        url = self.scheme + "://"
+        peers = ",".join("e%d=%s" % (i + 1, url + self.dialed(i)) for i in range(SERVERS))
+        client = url + self.address(server)
+        peer = url + "127.0.0.1:%d" % self.port(server, 1)
         return [self.program(), "--name", "e%d" % (server + 1), "--data-dir",
                 os.path.join(self.folder(server), "data"), "--initial-cluster", peers,
                 "--initial-cluster-state", "new", "--listen-client-urls", client,
                 "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                "--initial-advertise-peer-urls", "http://" + self.dialed(server),
+                "--initial-advertise-peer-urls", url + self.dialed(server),
                 # Its default of 2 GiB ends in an alarm that only a person can lift.
                 "--quota-backend-bytes", "8589934592", "--log-level", "error", "--log-outputs",
                 os.path.join(self.folder(server), "log")]

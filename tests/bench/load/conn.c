@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -39,6 +40,8 @@ void conn_fini(struct conn *c)
 
 void conn_close(struct conn *c)
 {
+    SSL_free(c->ssl);
+    c->ssl = NULL;
     if (c->fd >= 0) close(c->fd);
     c->fd = -1;
     c->ready = false;
@@ -74,6 +77,7 @@ bool conn_open(struct conn *c, uint64_t now_us)
         return false;
     }
     CHECK(setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0);
+    if (c->tls != NULL) load_tls_connect(c);
     CHECK(fcntl(c->fd, F_SETFL, O_NONBLOCK) == 0);
     buf_clear(&c->in);
     buf_clear(&c->out);
@@ -114,6 +118,7 @@ struct bytes *conn_name(struct conn *c, struct load_answer *a)
 
 bool conn_flush(struct conn *c)
 {
+    if (c->ssl != NULL) return load_tls_flush(c);
     while (c->out_sent < c->out.len) {
         const ssize_t n =
             send(c->fd, c->out.ptr + c->out_sent, c->out.len - c->out_sent, MSG_NOSIGNAL);
@@ -130,6 +135,7 @@ bool conn_fill(struct conn *c)
 {
     ssize_t n;
 
+    if (c->ssl != NULL) return load_tls_fill(c);
     buf_reserve(&c->in, READ_BYTES);
     n = read(c->fd, c->in.ptr + c->in.len, READ_BYTES);
     if (n < 0) return errno == EAGAIN || errno == EINTR;

@@ -7,6 +7,7 @@
  *
  *     wire_*.c   how requests and answers of one system look       struct wire
  *     conn.c     a connection: its bytes, its outstanding requests  struct conn
+ *     tls.c      TLS on a connection
  *     loop.c     the epoll loop: warm-up, measuring, the end        struct load
  *     plain.c    get, set, create                                   struct job
  *     recipes.c  counter, lock and queue, built by the clients      struct job
@@ -18,6 +19,7 @@
 #ifndef TESTS_BENCH_LOAD_LOAD_H
 #define TESTS_BENCH_LOAD_LOAD_H
 
+#include <openssl/types.h>
 #include <sys/types.h>
 
 #include "cli/bench/histogram.h"
@@ -78,6 +80,8 @@ struct conn {
     const struct wire *wire;
     const char *where; /* "127.0.0.1:2181" */
     bool wants_session;
+    SSL_CTX *tls;      /* NULL: plaintext */
+    SSL *ssl;          /* while a connection with TLS is open */
     int fd;            /* -1: none */
     bool ready;        /* greeted: takes requests */
     bool waits_write;  /* as epoll was told */
@@ -103,6 +107,7 @@ enum wire_verdict {
 
 struct wire {
     const char *name;
+    const char *alpn; /* the protocol list for the TLS handshake; may be NULL */
     size_t state_size;
     uint32_t id_step; /* how far apart the ids of two requests are */
     bool recipes;     /* has DELETE, CHILDREN and AWAIT, beside GET, SET and CREATE */
@@ -136,6 +141,14 @@ bool conn_fill(struct conn *c);
 /* The next answer or event; WIRE_MORE when there is none. */
 enum wire_verdict conn_next(struct conn *c, size_t *at, struct load_answer *a);
 
+/* `identity` is a PEM file with the client's certificate and key. */
+SSL_CTX *load_tls_new(const char *ca, const char *identity);
+/* Performs the handshake on the blocking socket. Ends the program if it fails. */
+void load_tls_connect(struct conn *c);
+/* conn_flush() and conn_fill() for a connection with TLS. */
+bool load_tls_flush(struct conn *c);
+bool load_tls_fill(struct conn *c);
+
 /* --- the run --- */
 
 enum { LOAD_SERVERS_MAX = 8 };
@@ -145,8 +158,9 @@ struct load_config {
     const struct job *job;
     char *servers[LOAD_SERVERS_MAX]; /* connections go to them in turn */
     uint32_t servers_count;
+    SSL_CTX *tls; /* NULL: plaintext */
     uint32_t clients, depth, size, keys, locks;
-    uint32_t seconds, warmup_seconds;
+    double seconds, warmup_seconds;
     uint64_t count; /* create: end after so many; 0: by time */
 };
 

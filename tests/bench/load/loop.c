@@ -14,6 +14,7 @@ enum {
     TICK_US = 2000,
     RETRY_US = 5000,
     GREETING_US_MAX = 1000000,
+    WRITING_US_MAX = 50000, /* since the last write, if an outage is over */
     START_US_MAX = 30000000,
     PROBE_US_MAX = 900000000
 };
@@ -125,7 +126,9 @@ static void tick(struct load *l, bool fill)
         struct conn *c = &l->conns[i];
         const uint64_t tried_us = l->now_us - c->tried_us;
 
-        if (c->fd >= 0 && !c->ready && tried_us > GREETING_US_MAX) conn_close(c);
+        if (l->config.job->survives && c->fd >= 0 && !c->ready && tried_us > GREETING_US_MAX) {
+            conn_close(c);
+        }
         if (c->fd < 0 && tried_us > RETRY_US) open_one(l, c);
         if (c->fd >= 0) send_some(l, c, fill);
     }
@@ -199,7 +202,7 @@ void load_create(struct load *l, const char *path)
 /* warm-up -> measuring -> done */
 static void move(struct load *l, uint64_t started_us)
 {
-    const uint64_t warm_us = started_us + l->config.warmup_seconds * UINT64_C(1000000);
+    const uint64_t warm_us = started_us + (uint64_t)(l->config.warmup_seconds * 1e6);
 
     if (!l->measuring && l->now_us >= warm_us) {
         l->measuring = true;
@@ -211,7 +214,11 @@ static void move(struct load *l, uint64_t started_us)
     l->result.measured_us = l->now_us - l->measured_from_us;
     l->done = l->config.count > 0
                   ? l->result.latency_us.count + l->result.errors >= l->config.count
-                  : l->result.measured_us >= l->config.seconds * UINT64_C(1000000);
+                  : l->result.measured_us >= (uint64_t)(l->config.seconds * 1e6);
+    /* A gap is recorded by the write that ends it, so the run waits for that write. */
+    if (l->config.job == &JOB_OUTAGE && l->now_us - l->last_write_us > WRITING_US_MAX) {
+        l->done = false;
+    }
     if (l->result.found) l->done = true;
 }
 
@@ -232,6 +239,7 @@ void load_run(struct load *l)
         conn_init(&l->conns[i], config->wire, config->servers[i % config->servers_count],
                   config->depth);
         l->conns[i].wants_session = config->job->recipe;
+        l->conns[i].tls = config->tls;
     }
     connect_all(l);
     config->job->prepare(l);

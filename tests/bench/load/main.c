@@ -6,7 +6,7 @@
  * 1000000 bench-load tidelock lock --servers 127.0.0.1:7400 --clients 100 --locks 1
  *
  * Connections go to the servers named in turn. "measuring" on stderr says when the warm-up
- * is over. */
+ * is over. --ca and --identity turn on TLS, with a client certificate. */
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,6 +31,8 @@ static const struct option flags[] = { { "servers", required_argument, NULL, 'a'
                                        { "seconds", required_argument, NULL, 't' },
                                        { "warmup", required_argument, NULL, 'w' },
                                        { "count", required_argument, NULL, 'n' },
+                                       { "ca", required_argument, NULL, 'A' },
+                                       { "identity", required_argument, NULL, 'I' },
                                        { NULL, 0, NULL, 0 } };
 
 static _Noreturn void usage(void)
@@ -38,7 +40,7 @@ static _Noreturn void usage(void)
     load_fail("usage: bench-load zookeeper|etcd|tidelock|echo "
               "get|set|create|counter|lock|queue|outage|probe --servers HOST:PORT,... "
               "[--clients N] [--depth N] [--size BYTES] [--keys N] [--locks N] "
-              "[--seconds S] [--warmup S] [--count N]");
+              "[--seconds S] [--warmup S] [--count N] [--ca FILE --identity FILE]");
 }
 
 static void read_names(struct load_config *config, const char *wire, const char *job)
@@ -73,8 +75,18 @@ static uint32_t number(const char *text)
     return (uint32_t)n;
 }
 
+static double seconds_of(const char *text)
+{
+    char *end;
+    const double seconds = strtod(text, &end);
+
+    if (*end != '\0' || end == text || !(seconds >= 0 && seconds <= INT32_MAX / 2)) usage();
+    return seconds;
+}
+
 static void read_flags(struct load_config *config, int argc, char **argv)
 {
+    const char *ca = NULL, *identity = NULL;
     int flag;
 
     while ((flag = getopt_long(argc, argv, "", flags, NULL)) != -1) {
@@ -91,17 +103,23 @@ static void read_flags(struct load_config *config, int argc, char **argv)
         else if (flag == 'l')
             config->locks = number(optarg);
         else if (flag == 't')
-            config->seconds = number(optarg);
+            config->seconds = seconds_of(optarg);
         else if (flag == 'w')
-            config->warmup_seconds = number(optarg);
+            config->warmup_seconds = seconds_of(optarg);
         else if (flag == 'n')
             config->count = number(optarg);
+        else if (flag == 'A')
+            ca = optarg;
+        else if (flag == 'I')
+            identity = optarg;
         else
             usage();
     }
     if (optind + 2 != argc || config->servers_count == 0) usage();
     if (config->clients == 0 || config->depth == 0 || config->locks == 0) usage();
+    if ((ca == NULL) != (identity == NULL)) usage();
     read_names(config, argv[optind], argv[optind + 1]);
+    if (ca != NULL) config->tls = load_tls_new(ca, identity);
 }
 
 static void print_result(const struct load *l)
@@ -142,8 +160,8 @@ int main(int argc, char **argv)
         config->seconds = COUNT_SECONDS_MAX;
     }
     /* A server that never answers must not hold up the comparison. */
-    alarm(GRACE_SECONDS + config->warmup_seconds +
-          (config->count > 0 ? COUNT_SECONDS_MAX : config->seconds));
+    alarm((unsigned)(GRACE_SECONDS + config->warmup_seconds +
+                     (config->count > 0 ? COUNT_SECONDS_MAX : config->seconds)));
     load_run(&l);
     print_result(&l);
     return l.result.latency_us.count > 0 ? 0 : 1;

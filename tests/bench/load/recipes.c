@@ -290,7 +290,7 @@ static uint64_t grant_lease(struct load *l)
         .op = LOAD_LEASE,
         .path = "a lease",
         .lease = 1 + rng_below(&l->rng, UINT64_C(1) << 62),
-        .lease_seconds = l->config.warmup_seconds + l->config.seconds + LEASE_SPARE_SECONDS,
+        .lease_seconds = (uint32_t)(l->config.warmup_seconds + l->config.seconds) + LEASE_SPARE_SECONDS,
     };
 
     load_ask(l, &r);

@@ -126,7 +126,7 @@ static void put_headers(struct conn *c, enum call call, uint32_t stream)
 
     put_frame(b, 0, FRAME_HEADERS, FLAG_END_HEADERS, stream);
     buf_put_u8(b, 0x83); /* :method POST */
-    buf_put_u8(b, 0x86); /* :scheme http */
+    buf_put_u8(b, c->tls != NULL ? 0x87 : 0x86); /* :scheme https or http */
     put_field(b, s, &s->field_path[call], 4, NULL, paths[call]);
     put_field(b, s, &s->field_authority, 1, NULL, c->where);
     put_field(b, s, &s->field_type, 31, NULL, "application/grpc");
@@ -295,6 +295,7 @@ static enum wire_verdict take(struct conn *c, struct bytes in, size_t *used,
 }
 
 const struct wire WIRE_ETCD = { .name = "etcd",
+                                .alpn = "\2h2",
                                 .state_size = sizeof(struct state),
                                 .id_step = 2,
                                 .locks = true,

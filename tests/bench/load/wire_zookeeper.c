@@ -64,7 +64,8 @@ static int type_of(enum load_op op)
     return types[op];
 }
 
-static void put_body(struct buf *b, const struct load_request *r)
+/* A node of a client with a certificate is private: the scheme "auth" stands for that client. */
+static void put_body(struct buf *b, const struct load_request *r, bool is_private)
 {
     switch (r->op) {
     case LOAD_GET:
@@ -83,10 +84,10 @@ static void put_body(struct buf *b, const struct load_request *r)
         return;
     case LOAD_CREATE:
         put_buffer(b, r->value);
-        put_i32(b, 1); /* one entry of the ACL: everybody may do everything */
+        put_i32(b, 1); /* one entry of the ACL */
         put_i32(b, PERMISSIONS_ALL);
-        put_buffer(b, BYTES_LIT("world"));
-        put_buffer(b, BYTES_LIT("anyone"));
+        put_buffer(b, bytes_str(is_private ? "auth" : "world"));
+        put_buffer(b, bytes_str(is_private ? "" : "anyone"));
         put_i32(b, (r->ephemeral ? 1 : 0) | (r->sequential ? 2 : 0));
         return;
     case LOAD_LEASE:
@@ -103,7 +104,7 @@ static bool ask(struct conn *c, uint32_t id, const struct load_request *r)
     put_i32(&c->out, id);
     put_i32(&c->out, type_of(r->op));
     put_buffer(&c->out, bytes_str(r->path));
-    put_body(&c->out, r);
+    put_body(&c->out, r, c->tls != NULL);
     packet_end(&c->out, begun);
     return true;
 }

@@ -20,7 +20,7 @@ out, work = make_folder(), make_folder()
 def compare(*flags):
     return subprocess.run(["sh", COMPARE, *flags], capture_output=True, text=True,
                           env=dict(os.environ, TIDELOCK_PEERS=os.path.join(work, "none"), ETCD=""),
-                          timeout=200)
+                          timeout=300)
 
 
 def servers():
@@ -47,10 +47,11 @@ def it_measures_writes_its_files_and_leaves_nothing():
     empty = [(row, variant) for row, variants in found.items()
              for variant, rounds in variants.items() if rounds == [{}]]
     same(empty, [], "rows without a figure: " + done.stderr[-2000:])
-    same(len(found), 16, "rows")
+    same(len(found), 23, "rows")
     xml.dom.minidom.parse(os.path.join(out, "chart.svg"))
     with open(os.path.join(out, "table.md"), encoding="utf-8") as file:
-        assert "| set, 12 pipelining clients |" in file.read()
+        table = file.read()
+    assert "| set, 12 pipelining clients |" in table and "With TLS and permissions" in table, table
     same(os.listdir(work), [], "left behind")
     same(servers(), [], "servers left")
 

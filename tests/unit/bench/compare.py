@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(HERE, "../../bench/compare"))
 import chart
 import document
 import figures
-from rows import CLIENTS, LOADS, PORT, ROWS, loads_of
+from rows import CLIENTS, LOADS, PORT, ROWS, SECURED, loads_of, stages
 from tidelock import begin, rule, run, same
 
 begin(60)
@@ -84,8 +84,23 @@ def the_zookeeper_port_is_compared_with_zookeeper():
 
 @rule
 def etcd_runs_the_locks_but_no_other_recipe_and_creates_come_last():
-    same([row.group for row, _ in loads_of("etcd", LOADS, ["etcd"])],
-         ["set"] * 3 + ["get"] * 2 + ["lock"] * 2 + ["create"])
+    same([[row.group for row, _ in loads_of("etcd", stage, ["etcd"])] for stage in stages(LOADS)],
+         [["set"] * 3 + ["get"] * 2 + ["lock"] * 2, ["create"]])
+
+
+@rule
+def every_system_runs_each_secured_load_once():
+    systems = ["tidelock", "zookeeper", "etcd"]
+    for name in systems:
+        same(list(loads_of(name, SECURED, systems)), [(row, name) for row in SECURED])
+
+
+@rule
+def secured_loads_have_a_table_of_their_own():
+    found = results(SECURED[1], "ops_per_s", tidelock=[90], zookeeper=[10], etcd=[30])
+    same(figures.secured(found), [["load", "tidelock", "zookeeper", "etcd", "advantage"],
+                                  [RATE.title, "90/s", "10/s", "30/s", "3.0x"]])
+    same(figures.comparison(found)[1:], [])
 
 
 @rule
