@@ -1,5 +1,6 @@
 #!/bin/sh
 # Runs the measurements of docs/internals/benchmarks.md with one build, and writes their tables.
+#   sh .ci/packages ci bench               once: installs Redis, PostgreSQL and client libraries
 #   sh tests/bench/peers.sh                once: fetches ZooKeeper and etcd
 #   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 25 minutes
 # The output of each step goes to DIR/STEP.txt. The exit status is 1 if a script failed or missed
@@ -18,7 +19,7 @@ TIDELOCK_PEERS=$(realpath -m "${TIDELOCK_PEERS:-$TIDELOCK_BUILD/peers}")
 export TIDELOCK_BUILD TIDELOCK_PEERS
 cd "$(dirname "$0")/../.."
 page=docs/internals/benchmarks.md
-steps="compare round-trips many-clients client-libraries instructions"
+steps="compare sections round-trips many-clients client-libraries instructions"
 
 count_instructions() {
     counts=$(python3 -B tests/bench/instructions.py "$TIDELOCK_BUILD" --rounds 3 \
@@ -34,9 +35,10 @@ run_step() {
         sh tests/bench/compare.sh --rounds 3 --seconds 2 --warmup 1 --jvm-warmup 110 --outages 3 \
             --out "$out/compare" --doc $page
         ;;
+    sections) sh tests/bench/sections.sh --doc $page ;;
     round-trips) sh tests/bench/delay.sh --samples 3 --doc $page ;;
     many-clients) python3 -B tests/bench/many_clients.py --kill-leader --doc $page ;;
-    client-libraries) python3 -B tests/clients/bench.py --rounds 3 --update ;;
+    client-libraries) python3 -B tests/clients/bench.py --rounds 3 --seconds 0.3 --update ;;
     instructions) count_instructions ;;
     *) echo "unknown step: use $steps" && return 2 ;;
     esac

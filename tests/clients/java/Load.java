@@ -4,7 +4,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.function.Function;
@@ -17,16 +16,10 @@ public final class Load {
     private static final int KEYS = 1024; // `tidelock bench` creates them
     private static final String[] PATHS =
             IntStream.range(0, KEYS).mapToObj(key -> "/bench/k-" + key).toArray(String[]::new);
-    private static final List<Tidelock> CLIENTS = new ArrayList<>();
-    private static final List<Object> CURATORS = new ArrayList<>();
+    private static final Tidelock CLIENT = Tidelock.builder().connect();
     private static volatile boolean running;
 
     private Load() { }
-
-    /** Returns an action with which the client with this number acquires and releases a lock. */
-    private interface Locker {
-        Callable<?> of(int client, String path) throws Exception;
-    }
 
     /**
      * Runs the commands on the standard input.
@@ -37,11 +30,10 @@ public final class Load {
     public static void main(String[] args) throws Exception {
         var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
         byte[] value = new byte[100];
-        var async = client(0).async();
+        var async = CLIENT.async();
         try {
             for (String line = in.readLine(); line != null; line = in.readLine()) {
                 List<String> words = List.of(line.split(" "));
-                List<String> paths = words.subList(2, words.size());
                 long start = System.nanoTime();
                 running = true;
                 var counts = switch (words.get(0)) {
@@ -49,8 +41,8 @@ public final class Load {
                     case "set_explicit" -> List.of(guarded(true, value));
                     case "set_implicit" -> List.of(guarded(false, value));
                     case "get" -> pipelined(async::get);
-                    case "lock" -> locking(paths, Load::tidelockLock);
-                    default -> locking(paths, Load::curatorLock);
+                    case "connect" -> List.of(connecting());
+                    default -> throw new IllegalArgumentException(line);
                 };
                 Thread.sleep((long) (Double.parseDouble(words.get(1)) * 1000));
                 running = false;
@@ -65,64 +57,25 @@ public final class Load {
         }
     }
 
-    private static Tidelock client(int number) {
-        if (number == CLIENTS.size()) {
-            CLIENTS.add(Tidelock.builder().connect());
-        }
-        return CLIENTS.get(number);
-    }
-
-    private static Callable<?> tidelockLock(int number, String path) {
-        Tidelock client = client(number);
-        return () -> {
-            client.lock(path).close();
-            return null;
-        };
-    }
-
-    /** Uses reflection, so that only the benchmark needs Curator, and the linter does not. */
-    private static Callable<?> curatorLock(int number, String path) throws ReflectiveOperationException {
-        Class<?> framework = Class.forName("org.apache.curator.framework.CuratorFramework");
-        if (number == CURATORS.size()) {
-            Object retry = Class.forName("org.apache.curator.retry.RetryNTimes").getConstructor(int.class, int.class)
-                    .newInstance(10, 100);
-            CURATORS.add(Class.forName("org.apache.curator.framework.CuratorFrameworkFactory")
-                    .getMethod("newClient", String.class, Class.forName("org.apache.curator.RetryPolicy"))
-                    .invoke(null, System.getenv("ZOOKEEPER"), retry));
-            framework.getMethod("start").invoke(CURATORS.get(number));
-        }
-        Class<?> mutex = Class.forName("org.apache.curator.framework.recipes.locks.InterProcessMutex");
-        Object lock = mutex.getConstructor(framework, String.class).newInstance(CURATORS.get(number), path);
-        var acquire = mutex.getMethod("acquire");
-        var release = mutex.getMethod("release");
-        return () -> {
-            acquire.invoke(lock);
-            return release.invoke(lock);
-        };
-    }
-
-    private static List<FutureTask<Long>> locking(List<String> paths, Locker locker) throws Exception {
-        var counts = new ArrayList<FutureTask<Long>>();
-        for (String path : paths) {
-            Callable<?> action = locker.of(counts.size(), path);
-            var task = new FutureTask<>(() -> {
-                long count = 0;
-                for (; running; count++) {
-                    action.call();
+    private static FutureTask<Long> connecting() {
+        var task = new FutureTask<>(() -> {
+            long count = 0;
+            for (; running; count++) {
+                try (var client = Tidelock.builder().connect()) {
+                    client.lock("/bench/connect").close();
                 }
-                return count;
-            });
-            counts.add(task);
-            new Thread(task).start();
-        }
-        return counts;
+            }
+            return count;
+        });
+        new Thread(task).start();
+        return task;
     }
 
     /** Pipelines sets under a lock from one thread, because a grant guards only its own thread's writes. */
     private static FutureTask<Long> guarded(boolean isExplicit, byte[] value) {
         var task = new FutureTask<>(() -> {
-            var async = client(0).async();
-            var mutex = client(0).mutex("/bench/guard");
+            var async = CLIENT.async();
+            var mutex = CLIENT.mutex("/bench/guard");
             try (var lock = isExplicit ? mutex.acquireAsync().join() : mutex.acquire()) {
                 var pending = new ArrayDeque<CompletableFuture<?>>();
                 long count = 0;

@@ -4,16 +4,29 @@ local tidelock <const>, uv <const> = require "tidelock", require "luv"
 local KEYS <const>, VALUE <const> = 1024, ("x"):rep(100)
 local client <const> = assert(tidelock.connect {})
 
-local function set(seconds, options)
+local function measure(seconds, operation)
   local count, start <const> = 0, uv.hrtime()
   repeat
-    assert(client:set("/bench/k-" .. count % KEYS, VALUE, options)) -- `tidelock bench` creates the nodes
+    operation(count)
     count = count + 1
   until uv.hrtime() - start >= seconds * 1e9
   print(count, (uv.hrtime() - start) / 1e9)
 end
 
+local function set(seconds, options)
+  measure(seconds, function(count)
+    assert(client:set("/bench/k-" .. count % KEYS, VALUE, options)) -- `tidelock bench` creates the nodes
+  end)
+end
+
 local apis <const> = { set = set }
+
+function apis.connect(seconds)
+  measure(seconds, function()
+    local new <close> = assert(tidelock.connect {})
+    local _ <close> = assert(new:lock("/bench/connect"))
+  end)
+end
 
 function apis.set_explicit(seconds)
   local lock <close> = assert(client:lock("/bench/guard"))

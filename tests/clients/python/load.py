@@ -1,12 +1,8 @@
 """The Python load program of ../bench.py, which describes its input and output."""
 import asyncio
 import collections
-import functools
-import os
 import sys
 import time
-
-from kazoo.client import KazooClient
 
 import tidelock
 
@@ -88,25 +84,12 @@ def with_pending(start, end):
     return count
 
 
-def lock_and_release(lock, end):
+def with_new_clients(end):
     count = 0
     while time.monotonic() < end:
-        with lock():
+        with tidelock.Client() as new, new.lock("/bench/connect"):
             count += 1
     return count
-
-
-@functools.lru_cache(None)
-def kazoo():
-    zookeeper = KazooClient(os.environ["ZOOKEEPER"])
-    zookeeper.start()
-    return zookeeper
-
-
-@functools.lru_cache(None)
-def kazoo_lock(path):
-    """Reusing the object is kazoo's fastest form."""
-    return kazoo().Lock(path)
 
 
 APIS = {
@@ -118,12 +101,11 @@ APIS = {
     "get_many": with_batches,
     "start_get": lambda end: with_pending(lambda path: client.start_read("get", path), end),
     "start_set": lambda end: with_pending(lambda path: client.start_write("set", path, VALUE), end),
-    "lock": lambda end, path: lock_and_release(lambda: client.lock(path), end),
-    "zookeeper_lock": lambda end, path: lock_and_release(lambda: kazoo_lock(path), end),
+    "connect": with_new_clients,
 }
 
 with tidelock.Client() as client:
     for line in sys.stdin:
-        api, seconds, *paths = line.split()
+        api, seconds = line.split()
         began = time.monotonic()
-        print(APIS[api](began + float(seconds), *paths), time.monotonic() - began, flush=True)
+        print(APIS[api](began + float(seconds)), time.monotonic() - began, flush=True)

@@ -43,6 +43,14 @@ func workloads(ctx context.Context, client *tidelock.Client, with ...tidelock.Op
 			_, err := client.GetMany(ctx, paths[i:i+depth/2])
 			return err
 		}},
+		"connect": {1, 1, func(int) error {
+			fresh, err := tidelock.Connect(ctx, tidelock.Options{})
+			if err != nil {
+				return err
+			}
+			defer fresh.Close()
+			return fresh.Mutex("/bench/connect").Do(ctx, func(context.Context, *tidelock.Grant) error { return nil })
+		}},
 		"get_data": {depth, 1, func(i int) error {
 			_, _, err := client.GetData(ctx, paths[i])
 			return err
