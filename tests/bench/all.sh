@@ -2,7 +2,7 @@
 # Runs the measurements of docs/internals/benchmarks.md with one build, and writes their tables.
 #   sh .ci/packages ci bench               once: installs Redis, PostgreSQL and client libraries
 #   sh tests/bench/peers.sh                once: fetches ZooKeeper and etcd
-#   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 25 minutes
+#   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 35 minutes
 # The output of each step goes to DIR/STEP.txt. The exit status is 1 if a script failed or missed
 # its own threshold; later steps still run. The build is ./build, or TIDELOCK_BUILD.
 set -eu
@@ -31,10 +31,7 @@ count_instructions() {
 
 run_step() {
     case $1 in
-    compare)
-        sh tests/bench/compare.sh --rounds 3 --seconds 2 --warmup 1 --jvm-warmup 110 --outages 3 \
-            --out "$out/compare" --doc $page
-        ;;
+    compare) sh tests/bench/compare.sh --out "$out/compare" --doc $page ;;
     sections) sh tests/bench/sections.sh --doc $page ;;
     round-trips) sh tests/bench/delay.sh --samples 3 --doc $page ;;
     many-clients) python3 -B tests/bench/many_clients.py --kill-leader --doc $page ;;

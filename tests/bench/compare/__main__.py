@@ -46,8 +46,7 @@ def options(argv):
     parser.add_argument("--rows", type=words(GROUPS), default=list(GROUPS))
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=2, help="that a load is measured")
-    parser.add_argument("--warmup", type=float, default=0.5, metavar="SECONDS",
-                        help="before each load; rounded down for `tidelock bench`")
+    parser.add_argument("--warmup", type=int, default=1, metavar="SECONDS", help="before each load")
     parser.add_argument("--jvm-warmup", type=int, default=90, metavar="SECONDS",
                         help="limits how long a ZooKeeper cluster's JIT compilers are waited for")
     parser.add_argument("--outages", type=int, default=3)

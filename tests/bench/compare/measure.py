@@ -94,8 +94,6 @@ def flags_of(load):
 def load(system, variant, what, seconds, warmup):
     """The figures of one load. Raises RuntimeError if a peer completed no operation, so that it
     gets another attempt. For Tidelock, that counts as a result."""
-    if variant == "tidelock":
-        warmup = int(warmup)  # `tidelock bench` takes whole seconds
     flags = flags_of(what) + ["--seconds", str(seconds), "--warmup", str(warmup)]
     leader = system.await_leader()
     if variant == "tidelock":

@@ -178,6 +178,7 @@ struct load {
     struct conn *conns;
     int epoll;
     uint64_t now_us, measured_from_us, last_write_us;
+    uint64_t lost_us; /* when a server first closed a connection during the measurement */
     bool measuring, done;
     struct bytes value;
     uint64_t seed, names; /* in paths of this run; names given so far */

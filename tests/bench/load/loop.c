@@ -52,6 +52,7 @@ static void open_one(struct load *l, struct conn *c)
 static void lose(struct load *l, struct conn *c)
 {
     if (!l->config.job->survives) load_fail("%s closed the connection", c->where);
+    if (l->measuring && l->lost_us == 0) l->lost_us = l->now_us;
     conn_close(c);
 }
 

@@ -4,13 +4,14 @@
  * before it were answered or not: a request that is lost with the leader, or that a server
  * holds back, must not hold up the next. A connection that is lost is begun anew at once.
  * What is measured is the longest time between two writes that succeeded, whoever made
- * them: how long the service was away, without what a certain client library adds. */
+ * them: how long the service was away, without what a certain client library adds. Only gaps
+ * around the loss of the first connection count, because a shared disk also stalls at other times. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "tests/bench/load/load.h"
 
-enum { INTERVAL_US = 4000 };
+enum { INTERVAL_US = 4000, AFTER_LOSS_US = 250000 };
 
 struct writer {
     char path[32];
@@ -45,6 +46,7 @@ static void answer(struct load *l, struct conn *c, const struct pending *request
                    const struct load_answer *a)
 {
     const uint64_t gap_us = l->now_us - l->last_write_us;
+    const bool counts = l->lost_us != 0 && l->last_write_us < l->lost_us + AFTER_LOSS_US;
 
     (void)c;
     if (request == NULL) return;
@@ -53,7 +55,7 @@ static void answer(struct load *l, struct conn *c, const struct pending *request
         return;
     }
     load_count(l, request->sent_us);
-    if (l->measuring && gap_us > l->result.gap_us) l->result.gap_us = gap_us;
+    if (counts && gap_us > l->result.gap_us) l->result.gap_us = gap_us;
     l->last_write_us = l->now_us;
 }
 
