@@ -62,9 +62,8 @@ static int check_access(const tl_options *o, const struct access_file *f, const 
     char why[CLIENT_TLS_WHY_MAX] = "";
 
     tell_of_readers(f, path);
-    if (any_address(servers))
-        client_tls_free(client_tls_new_with(&f->access, path, o->tls, "", why));
-    return why[0] == '\0' ? 0 : client_fail(ERR_CONFIG, why);
+    if (!any_address(servers) || client_tls_check(&f->access, path, o->tls, why)) return 0;
+    return client_fail(ERR_CONFIG, why);
 }
 
 static int find_with(const tl_options *o, const char *path, struct local *local,
@@ -97,6 +96,6 @@ int endpoints_find(const tl_options *o, struct local *local, struct servers *ser
     char why[CLIENT_TLS_WHY_MAX];
 
     if (path != NULL) return find_with(o, path, local, servers);
-    client_tls_free(client_tls_new(o->tls, "", why));
-    return why[0] == '\0' ? find_named(o, local, servers) : client_fail(ERR_CONFIG, why);
+    if (!client_tls_check(NULL, NULL, o->tls, why)) return client_fail(ERR_CONFIG, why);
+    return find_named(o, local, servers);
 }

@@ -113,14 +113,50 @@ static const char *last_part(const char *path)
     return slash == NULL ? path : slash + 1;
 }
 
-static struct secure *secure_begin(const struct access *a, const char *files,
-                                   const char *host, char why[CLIENT_TLS_WHY_MAX])
+/* Returns the keys, and sets *files to their source. Returns NULL with an empty `why` if TLS is not
+ * configured. */
+static struct tls_keys *keys_load(const struct access *a, const char *path,
+                                  const char **files, char why[CLIENT_TLS_WHY_MAX])
 {
     struct tls_keys *own = NULL;
 
-    pthread_mutex_lock(&lock);
-    if (load(why)) own = keys_of(a, files, why);
-    pthread_mutex_unlock(&lock);
+    why[0] = '\0';
+    *files = a != NULL && a->pem.len > 0 ? path : files_of(*files);
+    if (*files != NULL) {
+        pthread_mutex_lock(&lock);
+        if (load(why)) own = keys_of(a, *files, why);
+        pthread_mutex_unlock(&lock);
+    } else if (a != NULL) {
+        snprintf(why, CLIENT_TLS_WHY_MAX,
+                 "%.200s: the CA certificate is missing from this access file, and the "
+                 "client needs it to connect over TLS. Append the cluster's ca.pem, which "
+                 "`tidelock cert new` created",
+                 path);
+    }
+    return own;
+}
+
+bool client_tls_check(const struct access *a, const char *path, const char *files,
+                      char why[CLIENT_TLS_WHY_MAX])
+{
+    struct tls_keys *own = keys_load(a, path, &files, why);
+
+    if (own != NULL) f->keys_drop(own);
+    return why[0] == '\0';
+}
+
+struct secure *client_tls_new(const char *files, const char *host,
+                              char why[CLIENT_TLS_WHY_MAX])
+{
+    return client_tls_new_with(NULL, NULL, files, host, why);
+}
+
+struct secure *client_tls_new_with(const struct access *a, const char *path,
+                                   const char *files, const char *host,
+                                   char why[CLIENT_TLS_WHY_MAX])
+{
+    struct tls_keys *own = keys_load(a, path, &files, why);
+
     if (own == NULL) return NULL;
 
     struct secure *s = mem_zalloc(sizeof *s);
@@ -131,29 +167,6 @@ static struct secure *secure_begin(const struct access *a, const char *files,
     if (f->begin(s->tls_conn, &s->wire)) return s;
     snprintf(why, CLIENT_TLS_WHY_MAX, "%s", f->why(s->tls_conn));
     client_tls_free(s);
-    return NULL;
-}
-
-struct secure *client_tls_new(const char *files, const char *host,
-                              char why[CLIENT_TLS_WHY_MAX])
-{
-    why[0] = '\0';
-    files = files_of(files);
-    return files == NULL ? NULL : secure_begin(NULL, files, host, why);
-}
-
-struct secure *client_tls_new_with(const struct access *a, const char *path,
-                                   const char *files, const char *host,
-                                   char why[CLIENT_TLS_WHY_MAX])
-{
-    why[0] = '\0';
-    files = a->pem.len > 0 ? path : files_of(files);
-    if (files != NULL) return secure_begin(a, files, host, why);
-    snprintf(why, CLIENT_TLS_WHY_MAX,
-             "%.200s: the CA certificate is missing from this access file, and the "
-             "client needs it to connect over TLS. Append the cluster's ca.pem, which "
-             "`tidelock cert new` created",
-             path);
     return NULL;
 }
 

@@ -21,6 +21,10 @@ struct secure *client_tls_new(const char *files, const char *host,
 struct secure *client_tls_new_with(const struct access *a, const char *path,
                                    const char *files, const char *host,
                                    char why[CLIENT_TLS_WHY_MAX]);
+/* Loads the files as those two functions do, but begins no handshake, whose key share is costly.
+ * `a` is NULL without an access file. On an error, returns false and sets `why`. */
+bool client_tls_check(const struct access *a, const char *path, const char *files,
+                      char why[CLIENT_TLS_WHY_MAX]);
 void client_tls_free(struct secure *s); /* accepts NULL */
 
 /* The encrypted output. The caller removes the bytes that it has sent. */
