@@ -24,6 +24,7 @@ struct asking *asking_new(tl_client *c, tl_done_fn done, void *ctx)
 void asking_free(struct asking *a)
 {
     backlog_leave(a);
+    commit_leave(a);
     list_remove(&a->shared_link);
     buf_fini(&a->params);
     buf_fini(&a->options);
@@ -56,10 +57,26 @@ static void settle_grant(struct asking *a, struct answer *answer,
     call_params_fini(&p);
 }
 
-void asking_finish(struct asking *a, int code, const char *message,
+void asking_answer(struct asking *a, struct answer *answer, int code, const char *message,
                    const msgpack_object *result)
 {
     const struct client_end own_end = { .maybe_done = a->maybe_done };
+
+    answer_init(answer, code, message,
+                a->in_core ? client_core_end(a->client->core) : &own_end);
+    if (a->listing != NULL) listing_fill(a->listing, answer, a->client, result);
+    else answer_fill(answer, a->client, result);
+    zxid_note(a->client, answer->result.zxid);
+    if (a->whole) answer_read_whole(answer, result);
+    if (a->in_core && a->role != GRANT_NONE) settle_grant(a, answer, result);
+    if (a->done != NULL && answer->result.code != 0 && !a->is_pause) {
+        answer_describe(answer, a->client, a->request.method, buf_bytes(&a->params));
+    }
+}
+
+void asking_finish(struct asking *a, int code, const char *message,
+                   const msgpack_object *result)
+{
     struct answer answer;
 
     list_remove(&a->link);
@@ -67,16 +84,11 @@ void asking_finish(struct asking *a, int code, const char *message,
         asking_free(a);
         return;
     }
-    answer_init(&answer, code, message,
-                a->in_core ? client_core_end(a->client->core) : &own_end);
-    if (a->listing != NULL) listing_fill(a->listing, &answer, a->client, result);
-    else answer_fill(&answer, a->client, result);
-    zxid_note(a->client, answer.result.zxid);
-    if (a->whole) answer_read_whole(&answer, result);
-    if (a->in_core && a->role != GRANT_NONE) settle_grant(a, &answer, result);
-    if (a->done != NULL && answer.result.code != 0 && !a->is_pause) {
-        answer_describe(&answer, a->client, a->request.method, buf_bytes(&a->params));
+    if (a->commit != NULL) {
+        commit_decide(a, code, message, result);
+        return;
     }
+    asking_answer(a, &answer, code, message, result);
     if (a->done != NULL) a->done(a->ctx, &answer.result);
     answer_fini(&answer);
     asking_free(a);
@@ -305,7 +317,11 @@ uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx)
     if (c->inherited) (void) client_fail(ERR_FORKED, NULL);
     client_lock(c);
     if (!c->freeing && !c->inherited) {
-        handle = asking_start(call, asking_of(call, done, ctx));
+        struct asking *a = asking_of(call, done, ctx);
+
+        if (call->release != NULL) commit_check(call);
+        handle = asking_start(call, a);
+        if (call->release != NULL) commit_begin(call, a);
         turn_wake(c);
     }
     client_unlock(c);

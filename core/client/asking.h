@@ -4,6 +4,7 @@
  *     asking_stop.c  deadlines and cancellation
  *     backlog.c      acquisitions that wait in the client
  *     call_wait.c    blocking until it has ended
+ *     commit.c       a transaction together with a release
  *
  * No call ends within call_ask(). One that cannot be sent waits in the client's list `refused` for
  * the next turn. */
@@ -45,6 +46,7 @@ struct asking {
         orphan; /* the token of a shared grant from an earlier, abandoned call; 0: none */
     struct backlog_group *group; /* NULL: it cannot wait */
     struct list backlog_link;    /* of that group, while it is held back; else alone */
+    struct commit *commit;       /* of a transaction with a release; else NULL */
 };
 
 /* --- asking.c --- */
@@ -52,6 +54,9 @@ struct asking {
 struct asking *asking_new(tl_client *c, tl_done_fn done, void *ctx);
 void asking_free(struct asking *a);
 void asking_send(struct asking *a);
+/* Fills in the answer that its callback gets. */
+void asking_answer(struct asking *a, struct answer *answer, int code, const char *message,
+                   const msgpack_object *result);
 /* Calls its callback, and frees it. */
 void asking_finish(struct asking *a, int code, const char *message,
                    const msgpack_object *result);
@@ -70,5 +75,15 @@ bool asking_may_take_effect(const struct asking *a);
 /* False: it is held back, and backlog_advance() will send it. */
 bool backlog_admit(struct asking *a);
 void backlog_leave(struct asking *a);
+
+/* --- commit.c --- */
+
+/* Before the transaction starts: fails it unless the client holds the grant. */
+void commit_check(struct client_call *call);
+void commit_begin(const struct client_call *call, struct asking *a); /* after its start */
+/* In place of asking_finish(), because the callback must wait for the release. */
+void commit_decide(struct asking *a, int code, const char *message,
+                   const msgpack_object *result);
+void commit_leave(struct asking *a);
 
 #endif

@@ -3,8 +3,9 @@
 
 bool asking_may_take_effect(const struct asking *a)
 {
-    return a->in_core && (a->role == GRANT_RELEASE ||
-                          client_core_request_sent(a->client->core, a->core_handle));
+    if (!a->in_core) return a->maybe_done;
+    return a->role == GRANT_RELEASE ||
+           client_core_request_sent(a->client->core, a->core_handle);
 }
 
 /* Its callback is not called any more. A release goes on (G3), and an acquisition still awaits its

@@ -88,6 +88,7 @@ const struct grant_function QUEUE_GIVE_BACK = { .name = "queue.give_back",
                                                 .role = GRANT_RELEASE,
                                                 .outcome = "returned",
                                                 .late_flag = "unused",
+                                                .returns_item = true,
                                                 .holder_directory = "/claims" };
 const struct grant_function QUEUE_DONE = {
     .name = "queue.done",

@@ -44,6 +44,8 @@ struct client_call {
     bool is_pause;         /* nothing is sent: it succeeds after stop_after_ms */
     uint64_t stop_after_ms; /* then it is cancelled and ends with ERR_TIMEOUT; NEVER_MS */
     struct call_grant grant;
+    const tl_lock *release; /* of a transaction: the grant whose release follows it; or NULL */
+    int ops_count;          /* of that transaction */
     unsigned interrupts;   /* the client's count when the call began */
     int code;              /* it will not be asked, but end with this; 0 = none */
     const char *why;       /* constant; NULL: the code's text */
@@ -58,7 +60,8 @@ struct buf *call_arg(struct client_call *call); /* pack exactly one value into i
 struct buf *call_option(struct client_call *call, const char *name); /* and into this one */
 void call_reads(struct client_call *call); /* a read: says how new it must be */
 /* What the caller gave; before anything that depends on it. NULL: nothing. */
-enum { USES_READS = 1, USES_LOCK = 2, USES_DEPTH = 4, USES_CALL = 8, USES_PAGES = 16 };
+enum { USES_READS = 1, USES_LOCK = 2, USES_DEPTH = 4, USES_CALL = 8, USES_PAGES = 16,
+       USES_RELEASE = 32 };
 void call_options(struct client_call *call, const tl_call_options *options, unsigned uses);
 uint64_t limit_of_ms(uint32_t ms); /* TL_FOREVER is CALL_LIMIT_NONE */
 void call_fail(struct client_call *call, int code, const char *why); /* the first one counts */
@@ -90,6 +93,7 @@ void call_guard(struct client_call *call, const tl_guard *guard); /* NULL: none 
 void call_guard_blocked(struct client_call *call, const tl_guard *held);
 /* Packs the guard's full path and its token, as two values. */
 void call_put_guard(struct client_call *call, struct buf *b, const tl_guard *guard);
+void guard_list_add(struct guard_pairs *list, struct client_call *call, const tl_guard *guard);
 /* Adds the other locks that were acquired together with the guard's lock. */
 void guard_list_add_siblings(struct guard_pairs *list, tl_client *c, const tl_guard *guard);
 void guard_list_end(struct guard_pairs *list, struct client_call *call); /* frees the list */

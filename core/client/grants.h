@@ -47,7 +47,8 @@ struct grant_function {
     /* Set if it needs disk space. If that is refused, a holder node in a directory of this name is
      * deleted instead. */
     const char *holder_directory;
-    bool must_hold; /* it also fails if this client knows that the grant has ended */
+    bool must_hold;    /* it also fails if this client knows that the grant has ended */
+    bool returns_item; /* it undoes the work, so it cannot follow a transaction */
 };
 
 extern const struct grant_function DECLARED_ACQUIRE, DECLARED_RELEASE;
@@ -86,6 +87,10 @@ void call_give_back(struct client_call *call, tl_client *c, const struct grant_f
 int grant_release(tl_client *c, const struct grant_function *f, const tl_lock *grant);
 uint64_t grant_release_async(tl_client *c, const struct grant_function *f,
                              const tl_lock *grant, tl_done_fn done, void *ctx);
+/* Builds the request of tl_release(). */
+void call_release(struct client_call *call, tl_client *c, const tl_lock *grant);
+/* Whether the grant is still held after a release whose caller got this code. */
+bool release_was_rejected(int code);
 void grant_mark_releasing(tl_client *c, const tl_lock *grant);
 /* If this ordinary call releases one of the client's grants, returns how. Otherwise NULL. */
 const struct grant_function *release_of_held(tl_client *c, const char *function,

@@ -63,14 +63,16 @@ void guard_list_add_siblings(struct guard_pairs *list, tl_client *c, const tl_gu
     buf_fini(&own);
 }
 
-static void add(struct guard_pairs *list, struct client_call *call, const tl_guard *guard)
+void guard_list_add(struct guard_pairs *list, struct client_call *call,
+                    const tl_guard *guard)
 {
     if (guard->path == GROUP) {
         const tl_guard_group *group = (const tl_guard_group *) (uintptr_t) guard->token;
 
         if (group->count == 0)
             call_fail(call, ERR_BAD_PARAMS, "the group of guards is empty");
-        for (size_t i = 0; i < group->count; i++) add(list, call, &group->guards[i]);
+        for (size_t i = 0; i < group->count; i++)
+            guard_list_add(list, call, &group->guards[i]);
     } else if (guard->path != NULL) {
         pack_array(&list->pairs, 2);
         call_put_guard(call, &list->pairs, guard);
@@ -99,7 +101,7 @@ void call_guard(struct client_call *call, const tl_guard *guard)
 
     call->lacks_guard = guard == NULL;
     if (guard == NULL) return;
-    add(&list, call, guard);
+    guard_list_add(&list, call, guard);
     guard_list_end(&list, call);
 }
 
@@ -108,6 +110,6 @@ void call_guard_blocked(struct client_call *call, const tl_guard *held)
     struct guard_pairs list = { 0 };
 
     put_pair(&list, BYTES_LIT("/"), 0);
-    add(&list, call, held);
+    guard_list_add(&list, call, held);
     guard_list_end(&list, call);
 }

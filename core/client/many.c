@@ -99,11 +99,14 @@ static bool is_covered(const tl_op *ops, size_t count, size_t at, uint32_t sibli
     return others >= siblings;
 }
 
-/* The other locks of a guard go into an option, so that the operations keep their indexes. */
+/* The other locks of a guard go into an option, so that the operations keep their indexes. So does
+ * the grant that is being released. */
 static void guard_siblings(struct client_call *call, const tl_op *ops, size_t count)
 {
     struct guard_pairs list = { 0 };
+    const tl_lock *last = call->release;
 
+    if (last != NULL) guard_list_add(&list, call, &(tl_guard){ last->path, last->token });
     for (size_t i = 0; i < count; i++) {
         const uint32_t before = list.count;
         const size_t len = list.pairs.len;
@@ -117,15 +120,18 @@ static void guard_siblings(struct client_call *call, const tl_op *ops, size_t co
     guard_list_end(&list, call);
 }
 
-static void build_multi(struct client_call *call, tl_client *c, const tl_op *ops, size_t count)
+static void build_multi(struct client_call *call, tl_client *c, const tl_op *ops, size_t count,
+                        const tl_call_options *options)
 {
     call_begin(call, c, METHOD_MULTI);
+    call_options(call, options, USES_RELEASE);
+    call->ops_count = count > MULTI_OPS_MAX ? (int) MULTI_OPS_MAX : (int) count;
     if (count > MULTI_OPS_MAX) {
         call_fail(call, ERR_TOO_LARGE, "a transaction can have at most 1024 operations");
         return;
     }
     pack_array(call_arg(call), (uint32_t) count);
-    call->lacks_guard = true;
+    call->lacks_guard = call->release == NULL;
     for (size_t i = 0; i < count; i++) {
         pack_op(call, &ops[i]);
         if (ops[i].kind == TL_OP_GUARD || ops[i].kind == TL_OP_ALIVE) call->lacks_guard = false;
@@ -138,7 +144,7 @@ int tl_multi(tl_client *c, const tl_op *ops, size_t count, char **paths, uint64_
 {
     struct client_call call;
 
-    build_multi(&call, c, ops, count);
+    build_multi(&call, c, ops, count, NULL);
     return call_wait(&call,
                      &(struct call_out){ .names = paths, .zxid = zxid, .failed = failed });
 }
@@ -148,16 +154,9 @@ int tl_multi_nodes(tl_client *c, const tl_op *ops, size_t count, tl_nodes **node
 {
     struct client_call call;
 
-    build_multi(&call, c, ops, count);
+    build_multi(&call, c, ops, count, NULL);
     return call_wait(&call,
                      &(struct call_out){ .nodes = nodes, .zxid = zxid, .failed = failed });
-}
-
-static void build_multi_as(struct client_call *call, tl_client *c, const tl_op *ops, size_t count,
-                           const tl_call_options *options)
-{
-    build_multi(call, c, ops, count);
-    call_options(call, options, 0);
 }
 
 int tl_multi_as(tl_client *c, const tl_op *ops, size_t count,
@@ -166,7 +165,7 @@ int tl_multi_as(tl_client *c, const tl_op *ops, size_t count,
 {
     struct client_call call;
 
-    build_multi_as(&call, c, ops, count, options);
+    build_multi(&call, c, ops, count, options);
     return call_wait(&call,
                      &(struct call_out){ .nodes = nodes, .zxid = zxid, .failed = failed });
 }
@@ -176,7 +175,7 @@ uint64_t tl_multi_as_async(tl_client *c, const tl_op *ops, size_t count,
 {
     struct client_call call;
 
-    build_multi_as(&call, c, ops, count, options);
+    build_multi(&call, c, ops, count, options);
     return call_ask(&call, done, ctx);
 }
 
@@ -185,7 +184,7 @@ uint64_t tl_multi_async(tl_client *c, const tl_op *ops, size_t count, tl_done_fn
 {
     struct client_call call;
 
-    build_multi(&call, c, ops, count);
+    build_multi(&call, c, ops, count, NULL);
     return call_ask(&call, done, ctx);
 }
 

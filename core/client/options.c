@@ -57,6 +57,9 @@ static const char *useless(const tl_call_options *o, unsigned uses)
     if ((uses & USES_PAGES) == 0 && o->all_pages) {
         return "the option `all_pages` applies only to queries";
     }
+    if ((uses & USES_RELEASE) == 0 && o->release != NULL) {
+        return "the option `release` applies only to transactions";
+    }
     return (uses & USES_DEPTH) == 0 && o->depth != 0
                ? "the option `depth` applies only to reading a subtree"
                : NULL;
@@ -64,15 +67,21 @@ static const char *useless(const tl_call_options *o, unsigned uses)
 
 void call_options(struct client_call *call, const tl_call_options *options, unsigned uses)
 {
+    tl_call_options known = { 0 };
     const char *why;
 
     if (options == NULL) return;
-    if (options->size < sizeof *options) {
+    if (options->size < offsetof(tl_call_options, release)) {
         call_fail(call, ERR_BAD_OPTION, size_wrong);
         return;
     }
-    why = useless(options, uses);
-    if (!is_zero((const char *) (options + 1), (const char *) options + options->size) ||
+    const size_t size =
+        options->size < sizeof known ? offsetof(tl_call_options, release) : sizeof known;
+
+    memcpy(&known, options, size);
+    why = useless(&known, uses);
+    if ((uses & USES_RELEASE) != 0) call->release = known.release;
+    if (!is_zero((const char *) options + size, (const char *) options + options->size) ||
         !is_zero((const char *) options->reserved,
                  (const char *) &options->without_session)) {
         why = "this version of libtidelock does not support one of the call options: "

@@ -66,7 +66,7 @@ uint64_t grant_release_async(tl_client *c, const struct grant_function *f,
 }
 
 /* Without a hold, the grant has expired or was released before, so nothing is sent. */
-static void build_release(struct client_call *call, tl_client *c, const tl_lock *grant)
+void call_release(struct client_call *call, tl_client *c, const tl_lock *grant)
 {
     client_lock(c);
     const struct hold *h = c->inherited ? NULL : hold_find(c, grant->token);
@@ -89,7 +89,7 @@ int tl_release(tl_client *c, const tl_lock *grant)
 {
     struct client_call call;
 
-    build_release(&call, c, grant);
+    call_release(&call, c, grant);
     return call_wait(&call, &(struct call_out){ 0 });
 }
 
@@ -97,7 +97,7 @@ uint64_t tl_release_async(tl_client *c, const tl_lock *grant, tl_done_fn done, v
 {
     struct client_call call;
 
-    build_release(&call, c, grant);
+    call_release(&call, c, grant);
     return call_ask(&call, done, ctx);
 }
 
@@ -206,6 +206,16 @@ static bool is_fault_of_recipe(int code)
 {
     return code == ERR_REFUSED || code == ERR_SCRIPT_FAILED || code == ERR_NO_RECIPE ||
            code == ERR_NO_FUNCTION || code == ERR_OVER_BUDGET || code == ERR_RESTING;
+}
+
+bool release_was_rejected(int code)
+{
+    const bool continues =
+        code == ERR_PENDING || code == ERR_TIMEOUT || code == ERR_CANCELLED;
+    const bool is_over =
+        code == ERR_NO_NODE || code == ERR_SESSION_EXPIRED || code == ERR_CLOSED;
+
+    return code != 0 && !continues && !is_over && !is_fault_of_recipe(code);
 }
 
 /* A broken release function must not keep the grant held. Another entry of it may still be. */

@@ -897,6 +897,13 @@ typedef struct tl_call_options {
     bool reserved[5];
     bool without_session;    /* of a call: it is resent like a read, so it may run more than once
                               * and cannot wait, but it works after the session has expired */
+    /* Of tl_multi_as(): a grant that guards the transaction and is released in the same round trip,
+     * also if the transaction fails. The call returns the transaction's result after the release,
+     * which continues in the background after a timeout. A grant that this client does not hold
+     * gives TL_GUARD_FAILED, and a claim TL_BAD_PARAMS. `failed` is `count` if the release found the
+     * grant lost (TL_GUARD_FAILED), or was rejected: the call then returns that error, the grant is
+     * still held, and tl_maybe_done() is true unless the transaction has failed. */
+    const tl_lock *release;
 } tl_call_options;
 #define TL_NO_DELAY UINT32_MAX
 

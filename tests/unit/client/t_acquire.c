@@ -73,6 +73,90 @@ static void any_grant_is_released_as_often_as_it_was_entered(void)
     tl_close(c);
 }
 
+static int commit(const char *path, const tl_lock *grant)
+{
+    const tl_op op = { .kind = TL_OP_CREATE, .path = path };
+    const tl_call_options last = { .size = sizeof last, .release = grant };
+
+    return tl_multi_as(c, &op, 1, &last, NULL, NULL, NULL);
+}
+
+static bool exists(const char *path)
+{
+    tl_stat stat;
+
+    return tl_get_stat(c, path, &stat) == TL_OK;
+}
+
+static void a_commit_releases_its_grant_whatever_its_outcome(void)
+{
+    static const struct {
+        const char *path;
+        int code;
+    } cases[] = { { "/new", TL_OK },
+                  { "/new", TL_NODE_EXISTS },
+                  { "relative", TL_BAD_PATH } };
+    tl_lock grant;
+
+    begin();
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        IS(tl_acquire(c, "my.take", NULL, 0, NULL, &grant, NULL, NULL), TL_OK);
+        IS(commit(cases[i].path, &grant), cases[i].code);
+        OK(exists("/new") && !exists("/mine"));
+        IS(tl_release(c, &grant), TL_OK);
+    }
+    tl_close(c);
+}
+
+static void a_commit_writes_nothing_without_its_grant(void)
+{
+    tl_lock grant;
+
+    begin();
+    IS(tl_lock_acquire(c, "/a", 0, &grant), TL_OK);
+    IS(tl_delete(c, grant.path, -1, NULL), TL_OK);
+    IS(commit("/new", &grant), TL_GUARD_FAILED);
+    IS(commit("/new", &grant), TL_GUARD_FAILED);
+    OK(!exists("/new"));
+    tl_close(c);
+}
+
+static void a_commit_needs_a_grant_of_this_client(void)
+{
+    tl_lock grant = { .path = "/other" };
+    tl_stat stat;
+
+    begin();
+    IS(tl_create(c, grant.path, NULL, 0, 0, NULL, NULL, NULL), TL_OK);
+    IS(tl_get_stat(c, grant.path, &stat), TL_OK);
+    grant.token = stat.czxid; /* the servers would accept it as a guard */
+    IS(commit("/new", &grant), TL_GUARD_FAILED);
+    OK(!exists("/new") && exists(grant.path));
+    tl_close(c);
+}
+
+static void count_end(void *ctx, const tl_result *r)
+{
+    (void) r;
+    ++*(int *) ctx;
+}
+
+static void a_commit_ends_once_if_it_is_cancelled_or_the_client_closes(void)
+{
+    const tl_op op = { .kind = TL_OP_CHECK, .path = "/", .version = -1 };
+    tl_lock grant;
+    const tl_call_options last = { .size = sizeof last, .release = &grant };
+    int ends = 0;
+
+    begin();
+    IS(tl_lock_acquire(c, "/a", 0, &grant), TL_OK);
+    tl_cancel(c, tl_multi_as_async(c, &op, 1, &last, NULL, NULL));
+    IS(tl_lock_acquire(c, "/a", 0, &grant), TL_OK); /* the release has continued */
+    OK(tl_multi_as_async(c, &op, 1, &last, count_end, &ends) != 0);
+    tl_close(c);
+    IS(ends, 1);
+}
+
 static void write_recipe(const char *directory, const char *name, int number)
 {
     char path[4096];
@@ -124,6 +208,10 @@ int main(void)
     TEST(a_grant_ends_even_if_its_release_function_fails);
     TEST(a_release_that_returns_false_reports_the_loss);
     TEST(any_grant_is_released_as_often_as_it_was_entered);
+    TEST(a_commit_releases_its_grant_whatever_its_outcome);
+    TEST(a_commit_writes_nothing_without_its_grant);
+    TEST(a_commit_needs_a_grant_of_this_client);
+    TEST(a_commit_ends_once_if_it_is_cancelled_or_the_client_closes);
     TEST(an_older_release_starts_and_keeps_the_newer_recipes);
     return tap_done();
 }

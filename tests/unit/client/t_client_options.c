@@ -245,6 +245,11 @@ static void an_option_that_would_do_nothing_is_refused(void)
     IS(get(c, &o.known), TL_OK); /* options from a newer application */
     o.newer = 1;
     IS(get(c, &o.known), TL_BAD_OPTION);
+    o.newer = 0;
+    o.known.release = &(tl_lock){ .path = "/a" };
+    IS(get(c, &o.known), TL_BAD_OPTION);
+    o.known.size = offsetof(tl_call_options, release); /* an older application */
+    IS(get(c, &o.known), TL_OK);
     tl_close(c);
 }
 
