@@ -200,7 +200,8 @@ static int call_filtered(lua_State *L)
     lua_pushvalue(L, lua_upvalueindex(3));
     lua_pushvalue(L, 1);
     lua_pushvalue(L, at);
-    lua_call(L, 2, 2);
+    lua_pushvalue(L, 2);
+    lua_call(L, 3, 2);
     if (!lua_isnil(L, -1)) return 2;
     lua_pop(L, 1);
     lua_replace(L, at);

@@ -196,11 +196,11 @@ local function check_guards(raw, options)
   return held and options, err
 end
 
-for name, options_at in pairs { set = 4, create = 4, call = 4, copy = 4, delete = 3, touch = 3, delete_tree = 3,
-                                multi = 3 } do
+for name, options_at in pairs { set = 4, create = 4, call = 4, copy = 4, delete = 3, touch = 3, delete_tree = 3 } do
   client[name] = native.filter_options(client[name], options_at, add_guards)
   native.starts[name] = native.starts[name] and native.filter_options(native.starts[name], options_at, add_guards)
 end
+guards.add_to, guards.with_guard = add_guards, with_guard -- for commit.lua, which also filters multi
 client.quota = native.filter_options(client.quota, 3, check_guards)
 client.put_recipes = native.filter_options(client.put_recipes, 3, check_guards)
 

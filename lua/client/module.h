@@ -64,8 +64,8 @@ const char *option_text(lua_State *L, int arg, const char *name); /* NULL: not g
  * borrows on the stack. The result is `guard`, or else begins a tl_guard_group. NULL: not given. */
 const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard);
 /* (method, index, filter) -> the C method, whose options at `index` are first replaced with
- * filter(client, options). If the filter returns nil, err, so does the method. Unlike a wrapper in
- * Lua, this keeps the caller's line in errors. */
+ * filter(client, options, first argument). If the filter returns a second value, such as nil, err, the
+ * method returns both at once. Unlike a wrapper in Lua, this keeps the caller's line in errors. */
 int options_filter(lua_State *L);
 
 /* Returns `token`, or one that never matches if the table on top of the stack is a lost grant.

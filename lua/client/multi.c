@@ -1,5 +1,7 @@
 /* client:multi() runs several operations atomically. Each is a table such as {"set", "/a",
  * "data", version = 3}: its kind, its path, any further argument, and named options. */
+#include <stdio.h>
+
 #include "core/base/check.h"
 #include "lua/client/module.h"
 
@@ -212,18 +214,35 @@ static tl_op *ops_push(lua_State *L, lua_Integer count, int *guards_count)
     return ops;
 }
 
-/* multi(ops, {timeout_ms, guard}) -> an array of the operations' results, zxid */
+/* Pushes the option `release`, which grant.lua has replaced with {path, token, sent = false}. */
+static const tl_lock *release_push(lua_State *L, tl_lock *lock)
+{
+    if (lua_isnil(L, AT_OPTIONS) || lua_getfield(L, AT_OPTIONS, "release") == LUA_TNIL)
+        return NULL;
+    luaL_argcheck(L, lua_istable(L, -1), AT_OPTIONS, "release must be a grant");
+    const int at = lua_gettop(L);
+
+    lock->token = (uint64_t) option_integer(L, at, "token", 0, INT64_MAX);
+    const char *path = option_text(L, at, "path");
+
+    snprintf(lock->path, sizeof lock->path, "%s", path == NULL ? "" : path);
+    lua_settop(L, at);
+    return lock;
+}
+
+/* multi(ops, {timeout_ms, guard, release}) -> an array of the operations' results, zxid */
 int client_multi(lua_State *L)
 {
-    static const char *const names[] = { "timeout_ms", "guard", "scope", NULL };
+    static const char *const names[] = { "timeout_ms", "guard", "scope", "release", NULL };
     uint64_t zxid = 0;
+    tl_lock lock;
     int failed = -1, guards;
 
     luaL_checktype(L, AT_OPS, LUA_TTABLE);
     lua_settop(L, AT_OPTIONS);
     options_check(L, AT_OPTIONS, names);
-    const tl_call_options how = { .size = sizeof how,
-                                  .timeout_ms = option_ms(L, AT_OPTIONS, "timeout_ms") };
+    tl_call_options how = { .size = sizeof how,
+                            .timeout_ms = option_ms(L, AT_OPTIONS, "timeout_ms") };
     const lua_Integer count = (lua_Integer) lua_rawlen(L, AT_OPS);
 
     luaL_argcheck(L, count <= OPS_MAX, AT_OPS,
@@ -239,12 +258,20 @@ int client_multi(lua_State *L)
     }
     struct scratch *s = scratch_push(L);
     tl_nodes *nodes = NULL;
+
+    how.release = release_push(L, &lock);
+    const int release = lua_gettop(L);
     tl_client *tl = ask_begin(L, AT_OPTIONS);
-    const int code = ask_end(L, tl == NULL ? TL_CLOSED
-                                           : tl_multi_as(tl, all, (size_t) (guards + count),
-                                                         &how, &nodes, &zxid, &failed));
+    const int code = tl == NULL ? TL_CLOSED
+                                : tl_multi_as(tl, all, (size_t) (guards + count), &how,
+                                              &nodes, &zxid, &failed);
 
     s->got = nodes;
+    if (how.release != NULL) { /* from here on, an error must not cause a second release */
+        lua_pushboolean(L, true);
+        lua_setfield(L, release, "sent");
+    }
+    (void) ask_end(L, code);
     if (code != 0) return push_failed(L, code, failed - guards);
     lua_createtable(L, (int) count, 0);
     for (lua_Integer i = 0; i < count && nodes != NULL; i++) {

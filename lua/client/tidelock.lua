@@ -143,6 +143,8 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 --         session}, {"get", path}, {"stat", path}, {"touch", path}, {"delete_tree", path},
 --         {"copy", from, to}
 -- @param options.timeout_ms, options.guard
+-- @param options.release  a grant that guards the transaction, and is released in the same round trip
+--         even if the transaction fails
 -- @return an array of what each has to tell: {path, stat}, of a "get" with `data`, of "get" and
 --         "stat" with `exists`, of a tree with `count`; and the transaction's zxid. Or nil, err,
 --         where err.failed is the number of the op that was refused
