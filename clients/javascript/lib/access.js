@@ -126,6 +126,9 @@ const variable = name => process.env[name]?.trim().replace(/^(["'])(.*)\1$/, '$2
 
 const splitFiles = list => [list || []].flat().flatMap(files => String(files).split(',')).map(file => file.trim())
 
+/** The newest TLS context of this process. It costs more than a handshake, so clients with the same PEM share it. */
+let latest = null
+
 class Access {
   #servers
   #fallbackServers = process.env.TIDELOCK_SERVERS
@@ -165,12 +168,13 @@ class Access {
     const pem = blocks.join('\n')
     if (this.#trust && pem === this.#pem) return this.#trust
     try {
-      this.#trust = createTrust(blocks)
+      if (pem !== latest?.pem) latest = { pem, trust: createTrust(blocks) }
     } catch (error) {
       const source = this.#credentials !== null ? OPTION : this.#file || this.#tlsFiles
       throw createError('config', `cannot use ${source}: ${error.message}`)
     }
     this.#pem = pem
+    this.#trust = latest.trust
     return this.#trust
   }
 }

@@ -66,25 +66,25 @@ function createTrust (blocks) {
   return tls.createSecureContext({ ca: authorities.map(asTrustAnchor), minVersion: 'TLSv1.3', ...identity })
 }
 
-const namesOf = (certificate, wanted) => [...(certificate.subjectAltName ?? '').matchAll(ALTERNATIVE_NAME)]
+const namesOf = (names, wanted) => [...(names ?? '').matchAll(ALTERNATIVE_NAME)]
   .filter(([, kind]) => kind === wanted).map(([, , name]) => name.startsWith('"') ? JSON.parse(name) : name)
 
 function isValidFor (certificate, host) {
   if (isIP(host)) return certificate.checkIP(host) || certificate.checkHost(host, { wildcards: false })
   // OpenSSL ignores a wildcard that is followed by only one label, such as *.internal.
   const wildcard = host.toLowerCase().replace(/^[^.]+(?=\.)/, '*')
-  return certificate.checkHost(host) || namesOf(certificate, 'DNS').some(name => name.toLowerCase() === wildcard)
+  return certificate.checkHost(host) || namesOf(certificate.subjectAltName, 'DNS').some(name => name.toLowerCase() === wildcard)
 }
 
 /** A certificate from `tidelock cert new` names its cluster. Any other certificate must name the host. */
-function checkServer (certificate, host, cluster) {
-  const clusters = namesOf(certificate, 'URI').filter(uri => uri.startsWith(ROLE)).map(uri => uri.slice(ROLE.length))
+function checkServer ({ raw, subjectaltname = '' }, host, cluster) {
+  const clusters = namesOf(subjectaltname, 'URI').filter(uri => uri.startsWith(ROLE)).map(uri => uri.slice(ROLE.length))
   if (clusters.length > 0) {
     if (!cluster || clusters.includes(cluster)) return undefined
     return createError('wrong_cluster',
       `the server belongs to cluster ${clusters}, but the access file is for cluster ${cluster}`)
   }
-  if (isValidFor(certificate, host)) return undefined
+  if (isValidFor(new X509Certificate(raw), host)) return undefined
   const message = `the server's certificate is not valid for ${host}: connect with a host name that the certificate lists`
   return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' })
 }
@@ -96,7 +96,7 @@ function connectTls (target, secureContext, cluster) {
     secureContext,
     servername: isIP(host) ? undefined : host,
     rejectUnauthorized: true, // overrides NODE_TLS_REJECT_UNAUTHORIZED
-    checkServerIdentity: (_, { raw }) => checkServer(new X509Certificate(raw), host, cluster)
+    checkServerIdentity: (_, certificate) => checkServer(certificate, host, cluster)
   })
 }
 
