@@ -76,6 +76,14 @@ export interface WriteOptions extends Limits {
   guard?: Guard | readonly Guard[] | typeof UNGUARDED
 }
 
+export interface TransactionOptions extends WriteOptions {
+  /**
+   * Of `multi`: a grant of this client, except a claim. It guards the transaction, and is released in the same round
+   * trip even if the transaction fails. After a timeout, the release continues in the background.
+   */
+  release?: Grant
+}
+
 export interface VersionOptions extends WriteOptions {
   /** The write fails unless this is the current version. */
   version?: number | undefined
@@ -352,7 +360,7 @@ export class Client extends EventEmitter {
   /** Sends a protocol method that changes nothing, such as `tree`. */
   read<Result = any> (method: string, args: unknown[], options?: ReadOptions & Record<string, unknown>): Promise<Result>
   /** Sends a protocol method that takes a session, such as `multi`. It is applied at most once. */
-  write<Result = any> (method: string, args: unknown[], options?: WriteOptions & Record<string, unknown>): Promise<Result>
+  write<Result = any> (method: string, args: unknown[], options?: TransactionOptions & Record<string, unknown>): Promise<Result>
 }
 
 /** Something that a session holds: a lock, permits, a term, a claim or a membership. */

@@ -3,6 +3,7 @@
 
 const { EventEmitter } = require('./node').events
 const { inspect } = require('./node').util
+const { commit } = require('./commit')
 const { Core } = require('./core')
 const { putRecipes } = require('./deployment')
 const { createError } = require('./errors')
@@ -151,7 +152,10 @@ class Client extends EventEmitter {
 
   async query (name, args, options) { return query(this.#core, name, this.#core.prefix.checked(args), options) }
   async read (method, args, options) { return withPrefix(read, this.#core, method, args, options) }
-  async write (method, args, options) { return withPrefix(write, this.#core, method, args, options) }
+  async write (method, args, options) {
+    if ('release' in checkOptions(options)) return commit(this, method, args, options)
+    return withPrefix(write, this.#core, method, args, options)
+  }
 
   toJSON () { return { cluster: this.cluster, id: this.id, hasSession: this.hasSession } }
   [inspect.custom] (_depth, options) { return `Client ${inspect(this.toJSON(), options)}` }

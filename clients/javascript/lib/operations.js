@@ -82,9 +82,9 @@ async function deleteOwnNode (core, { path, token }) {
 function cleanUp (promise) { promise.catch(() => {}) }
 
 /** Sends a request of the session. Invalid arguments cause a synchronous error. */
-function write (core, method, args, allOptions) {
+function write (core, method, args, allOptions, isOwn = false) {
   const { timeout, signal, ...options } = checkOptions(allOptions)
-  const request = createWrite(core, method, args, options)
+  const request = createWrite(core, method, args, options, isOwn)
   request.mayWait = method === 'call'
   if (method === 'create' && options.ephemeral) {
     request.undo = ({ path, stat }) => cleanUp(deleteOwnNode(core, { path, token: stat.czxid }))
@@ -200,6 +200,6 @@ function withPrefix (send, core, method, args, options) {
 }
 
 module.exports = {
-  OWN, call, checkData, checkOptions, endGrant, isGrant, kindWithRelease, query, read, referenceOf, splitOptions, withPrefix,
-  write
+  OWN, RECIPE_ERRORS, call, checkData, checkOptions, endGrant, isGrant, kindWithRelease, query, read, referenceOf, splitOptions,
+  withPrefix, write
 }
