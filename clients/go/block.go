@@ -20,8 +20,9 @@ type scopedTask struct {
 	overtaken bool        // other code has released the grant
 }
 
-// contains reports whether a call belongs to the task: by its goroutine, or by its context's scope.
-func (b *scopedTask) contains(goroutine string, caller *scope) bool {
+// contains reports whether the current call belongs to the task: by its context's scope, or by its
+// goroutine, which is expensive to identify.
+func (b *scopedTask) contains(caller *scope) bool {
 	for ; caller != nil; caller = caller.parent {
 		for inner := caller.task; inner != nil; inner = inner.outer {
 			if inner == b {
@@ -29,17 +30,13 @@ func (b *scopedTask) contains(goroutine string, caller *scope) bool {
 			}
 		}
 	}
-	return goroutine == b.goroutine
+	return goroutineName() == b.goroutine
 }
 
 // overtakeBlocks fails the running tasks that the caller, who releases the grant, is not part of.
 func (g *Grant) overtakeBlocks(caller *scope) {
-	if len(g.blocks) == 0 {
-		return
-	}
-	goroutine := goroutineName()
 	for _, b := range g.blocks {
-		b.overtaken = !b.inLoop && !b.contains(goroutine, caller)
+		b.overtaken = !b.inLoop && !b.contains(caller)
 	}
 }
 
@@ -96,7 +93,7 @@ func (b *scopedTask) enter() (entered, inUse bool) {
 		return false, false
 	}
 	for _, running := range g.blocks {
-		if running.contains(b.goroutine, b.parent) {
+		if running.contains(b.parent) {
 			b.outer = running
 		}
 	}

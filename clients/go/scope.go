@@ -167,12 +167,8 @@ func (g *Grant) dismiss() {
 // liftScopes stops guarding the tasks that the caller, who ends the grant, is part of. It requires the
 // client's mutex.
 func (g *Grant) liftScopes(caller *scope) {
-	if len(g.scopes) == 0 {
-		return
-	}
-	goroutine := goroutineName()
 	for _, s := range g.scopes {
-		s.lifted = s.task.contains(goroutine, caller)
+		s.lifted = s.task.contains(caller)
 	}
 }
 
