@@ -64,7 +64,7 @@ final class Endpoints {
         var servers = new LinkedHashSet<>(Address.parseList(listed == null ? "" : listed, source));
         boolean hasFile = settings.credentials() != null || settings.access() != null || settings.tls() != null;
         boolean onlyUnix = !servers.isEmpty() && servers.stream().allMatch(Address::isUnix);
-        Tls tls = hasFile && !onlyUnix ? new Tls(file) : null;
+        Tls tls = hasFile && !onlyUnix ? Tls.of(file) : null;
         if (servers.isEmpty()) {
             throw TidelockException.of("config", "no servers are specified: set TIDELOCK_SERVERS or TIDELOCK_ACCESS");
         }

@@ -1,6 +1,7 @@
 package tidelock;
 
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.net.Socket;
 import java.nio.BufferUnderflowException;
 import java.security.GeneralSecurityException;
@@ -10,14 +11,18 @@ import java.security.PrivateKey;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import javax.naming.InvalidNameException;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedKeyManager;
 
@@ -25,11 +30,32 @@ import javax.net.ssl.X509ExtendedKeyManager;
 final class Tls {
     private static final String SERVER_URI = "tidelock:server:";
 
-    private final SSLContext context;
+    /** Matching a private key with its certificate costs more than a handshake. The reference retains no key. */
+    private static volatile WeakReference<Tls> latest = new WeakReference<>(null);
+
+    /** Everything that this object has taken from the file. */
+    private final List<?> source;
+    private final KeyManager[] identity;
+    private final TrustManager[] trust;
     private final String cluster;
     private final X509Certificate own;
 
-    Tls(AccessFile file) {
+    /** Returns the configuration for a file, which is the previous one if the file's content is the same. */
+    static Tls of(AccessFile file) {
+        Tls tls = latest.get();
+        if (tls == null || !tls.source.equals(sourceOf(file))) {
+            tls = new Tls(file);
+            latest = new WeakReference<>(tls);
+        }
+        return tls;
+    }
+
+    private static List<?> sourceOf(AccessFile file) {
+        return Arrays.asList(file.setting("cluster"), file.certificates, file.privateKey);
+    }
+
+    private Tls(AccessFile file) {
+        source = sourceOf(file);
         cluster = file.setting("cluster");
         own = file.privateKey == null ? null : ownCertificate(file);
         try {
@@ -44,11 +70,10 @@ final class Tls {
             if (trusted.size() == 0) {
                 throw file.invalid("the CA certificate is missing: append the cluster's ca.pem to the file");
             }
-            var trust = TrustManagerFactory.getInstance("PKIX");
-            trust.init(trusted);
-            context = SSLContext.getInstance("TLSv1.3");
-            context.init(own == null ? null : new KeyManager[] {new Identity(file.privateKey, chain(own, file))},
-                    trust.getTrustManagers(), null);
+            var factory = TrustManagerFactory.getInstance("PKIX");
+            factory.init(trusted);
+            trust = factory.getTrustManagers();
+            identity = own == null ? null : new KeyManager[] {new Identity(file.privateKey, chain(own, file))};
         } catch (GeneralSecurityException | IOException e) {
             throw file.invalid("the certificates cannot be used: " + e.getMessage());
         }
@@ -86,7 +111,7 @@ final class Tls {
     /** Performs the handshake and verifies that the peer is a server of the cluster. */
     Socket secure(Socket plain, Address address) throws IOException {
         String serverName = address.host().replaceFirst("\\.$", "");
-        var socket = (SSLSocket) context.getSocketFactory().createSocket(plain, serverName, address.port(), true);
+        var socket = (SSLSocket) newSocketFactory().createSocket(plain, serverName, address.port(), true);
         socket.setEnabledProtocols(new String[] {"TLSv1.3"});
         try {
             socket.startHandshake();
@@ -105,6 +130,17 @@ final class Tls {
             throw new SSLPeerUnverifiedException("the names in the server's certificate cannot be parsed");
         }
         return socket;
+    }
+
+    /** A shared context could resume a TLS session, which skips the validation of the certificates. */
+    private SSLSocketFactory newSocketFactory() throws SSLException {
+        try {
+            var context = SSLContext.getInstance("TLSv1.3");
+            context.init(identity, trust, null);
+            return context.getSocketFactory();
+        } catch (GeneralSecurityException e) {
+            throw new SSLException("this JVM cannot use TLS 1.3", e);
+        }
     }
 
     private void checkServer(X509Certificate certificate, String host) throws IOException, InvalidNameException {

@@ -2,12 +2,14 @@ package tidelock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static tidelock.Support.PATIENCE;
 import static tidelock.Support.assertFails;
 import static tidelock.Support.next;
 
 import java.io.IOException;
+import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -136,6 +138,24 @@ class AccessFileTest {
             assertTrue(message.contains("credentials()") && !message.contains("SECRET-TEXT"), message);
         }
         assertRejected("key = a.1.SECRET-TEXT\n", "credentials()");
+    }
+
+    @Test
+    void aChangedFileDoesNotGetThePreviousTlsConfiguration() throws IOException, InterruptedException {
+        issue("user", "ed25519", "URI:spiffe://prod/user");
+        issue("stranger", "ed25519", null);
+        var original = new AccessFile();
+        original.read(concatenate("ca.crt", "user.crt", "user.key"));
+        var changed = new AccessFile();
+        changed.read(concatenate("stranger.crt", "user.crt", "user.key"));
+        assertNotSame(Tls.of(original), Tls.of(changed));
+        changed = new AccessFile();
+        changed.read(concatenate("ca.crt", "user.crt", "user.key"));
+        changed.readCredentials("cluster = other");
+        assertNotSame(Tls.of(original), Tls.of(changed));
+        var previous = Tls.of(original);
+        assertRejected(concatenate("ca.crt", "user.crt", "stranger.key"), "matches none");
+        Reference.reachabilityFence(previous);
     }
 
     @Test
