@@ -8,8 +8,9 @@ import "context"
 //
 // Write returns the transaction's results or error, after the grant has been released. The grant is
 // released whether or not the transaction succeeds, and never before the transaction is decided. If
-// ctx is done first, the release continues in the background. [Grant.Release] and [Grant.Do] report an
-// error of the release itself.
+// ctx is done first, the release continues in the background. The release cancels a context that derives
+// from the grant's, so only the deadline of such a context limits the wait. [Grant.Release] and
+// [Grant.Do] report an error of the release itself.
 //
 // A grant that this client has not acquired fails with [ErrBadParams], and is not released.
 func Releasing(g *Grant) Option {
