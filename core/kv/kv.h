@@ -55,7 +55,7 @@ struct kv_far {
     /* Of slow seeks, without disk waits. No count shows the files, tombstones and large neighbors that they pass. */
     uint64_t slow_seeks_us;
     uint64_t slice_us; /* a setting of the lowest layer (pause.h); 0: no seek pauses */
-    uint64_t deleted;  /* keys that seeks have passed, in any layer */
+    uint64_t deleted;  /* keys that seeks have passed, in any layer, or work like that (runs.h) */
     /* The running seek needs no key beyond this one, so the lowest layer may pause there. Null: none. */
     struct bytes limit;
     struct kv_pause pause;

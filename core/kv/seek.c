@@ -222,11 +222,12 @@ static enum merge_end pass_gap(struct kv_search *s, struct kv_gap *gap)
 }
 
 /* There may be many runs in a row, so each further one counts as a deletion. */
-static enum merge_end pass_run(struct kv_search *s, struct bytes far_end)
+static enum merge_end pass_run(struct kv_search *s, const struct kv_run *run)
 {
-    const bool is_first = !s->has_met_run;
+    const bool is_first = !s->has_met_run, is_forward = s->direction == KV_FORWARD;
 
-    end_set(&s->at, far_end, KV_END_UNKNOWN);
+    end_set(&s->at, is_forward ? run->high : run->low,
+            is_forward && run->ends_at_key ? KV_END_KEY : KV_END_UNKNOWN);
     s->has_met_run = true;
     const enum merge_end end = arrive(s, &s->at);
 
@@ -265,8 +266,7 @@ static enum merge_end advance(struct kv_search *s, struct buf *key)
         return pass_unknown(s, s->limit, key);
     const struct bytes near_end = is_forward ? run.low : run.high;
 
-    if (!is_beyond(near_end, at, s->direction))
-        return pass_run(s, is_forward ? run.high : run.low);
+    if (!is_beyond(near_end, at, s->direction)) return pass_run(s, &run);
     if (!bytes_begin_with(near_end, s->prefix) || is_beyond(near_end, s->limit, s->direction))
         return pass_unknown(s, s->limit, key);
     const enum merge_end end = pass_unknown(s, near_end, key);
@@ -329,7 +329,8 @@ static void learn(const struct kv_search *s, struct effort cost)
     if (o->gaps != NULL) gaps_learn(o->gaps, s->prefix, &range);
     if (!admit_run(s, cost)) return;
     if (o->runs == NULL) o->runs = index_new(o);
-    runs_add(o->runs, (struct kv_run){ range.low, range.high, cost.counted + cost.timed });
+    runs_add(o->runs, (struct kv_run){ range.low, range.high, cost.counted + cost.timed,
+                                       high->kind == KV_END_KEY });
 }
 
 /* `gap`, or NULL, is the one in which it begins. */
@@ -430,7 +431,7 @@ static bool may_lie_in_run(const struct kv_overlay *o, struct bytes key)
 
 void seek_note(struct kv_overlay *o, struct bytes key, bool there)
 {
-    if (there && may_lie_in_run(o, key)) runs_split(o->runs, key);
+    if (may_lie_in_run(o, key)) (there ? runs_split : runs_note_deleted)(o->runs, key);
     if (o->gaps == NULL) return;
     if (o->quota_keys != NULL && is_of_quota(key)) {
         if (there) kv_put(o->quota_keys, key, BYTES_LIT(""), 0);
@@ -479,12 +480,13 @@ static void check_gap(void *ctx, const struct kv_gap *gap)
 
 static void check_runs(struct kv_overlay *o)
 {
-    struct bytes end = BYTES_LIT("");
+    struct bytes end = BYTES_LIT(""), value;
     struct kv_run run;
 
     for (; runs_next(o->runs, end, KV_FORWARD, &run); end = run.high) {
         CHECK(bytes_cmp(end, run.low) <= 0); /* R2 */
         CHECK(may_lie_in_run(o, run.low)); /* R3 */
+        CHECK(IMPLIES(run.ends_at_key, kv_get(&o->view, run.high, &value))); /* R4 */
         check_empty(o, run.low, run.high);
     }
 }

@@ -106,7 +106,7 @@ rocksdb_pinnableslice_t *rocks_get(struct rocks *r, struct bytes key, struct byt
 struct rocks_effort {
     uint64_t until_us;  /* the seek may pause from then on, by CLOCK_MONOTONIC */
     struct bytes limit; /* it may also pause beyond this key, unless that is null */
-    uint64_t deleted;   /* the seek adds about the number of tombstones that it has passed */
+    uint64_t deleted;   /* the seek adds its work, in tombstones that it could have passed */
 };
 
 /* As in pause.h. Sees what was written before the last rocks_refresh() at least. */

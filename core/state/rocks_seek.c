@@ -9,7 +9,10 @@
 #include "core/base/os_time.h"
 #include "core/state/rocks_stopped_key.h"
 
-enum { SKIPPED_MAX = 128 }; /* each entry may have 1 MB */
+enum {
+    SKIPPED_MAX = 128,          /* each entry may have 1 MB */
+    BYTES_OF_A_TOMBSTONE = 512, /* loading them takes about as long as passing one */
+};
 
 static struct bytes iterator_key(const struct rocks *r)
 {
@@ -181,6 +184,10 @@ enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
     }
     buf_clear(key);
     if (!rocksdb_iter_valid(r->iterator)) return KV_NONE;
+    size_t value_len;
+
+    (void) rocksdb_iter_value(r->iterator, &value_len);
+    effort->deleted += value_len / BYTES_OF_A_TOMBSTONE;
     buf_put_bytes_raw(key, iterator_key(r));
     return KV_FOUND;
 }

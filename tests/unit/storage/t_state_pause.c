@@ -225,6 +225,40 @@ static void a_seek_that_runs_into_known_tombstones_jumps_over_them(void)
     state_close(s);
 }
 
+static int count_keys(void)
+{
+    struct buf key = { 0 };
+    int count = 0;
+
+    while (kv_next(view(), BYTES_LIT("t"), &key)) count++;
+    return count;
+}
+
+static void a_repeated_listing_loads_no_large_values(void)
+{
+    enum { LARGE = 50 };
+    static const uint8_t value[20000];
+
+    begin();
+    slot++;
+    change(LARGE, KEYS, false);
+    for (int i = 0; i < LARGE; i++)
+        kv_put(state_applied(s), key_of(i), bytes_of(value, sizeof value), slot);
+    restart();
+    IS(count_keys(), LARGE);
+    const uint64_t reads = view()->far->reads;
+
+    IS(count_keys(), LARGE);
+    IS(view()->far->reads, reads);
+    slot++;
+    change(10, 5, false);
+    flush();
+    change(12, 1, true);
+    IS(count_keys(), LARGE - 4);
+    kv_overlay_check(state_applied(s));
+    state_close(s);
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(1));
@@ -236,6 +270,7 @@ int main(void)
     TEST(a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress);
     TEST(a_seek_passes_no_tombstones_far_beyond_a_nearer_key_in_memory);
     TEST(a_seek_that_runs_into_known_tombstones_jumps_over_them);
+    TEST(a_repeated_listing_loads_no_large_values);
     buf_fini(&found);
     rig_end();
     return tap_done();
