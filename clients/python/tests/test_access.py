@@ -45,6 +45,19 @@ def test_an_unusable_file_is_rejected_with_its_cause(pki, secured, tmp_path):
             tidelock.Client(secured.address, access=unreadable)
 
 
+def test_clients_share_a_context_only_while_the_file_is_unchanged(pki, secured, tmp_path):
+    def context():
+        with tidelock.Client(secured.address, access=file, session=None) as client:
+            return client._access.target(secured.address).context
+
+    file = tmp_path / "ca.pem"
+    file.write_text(pki["ca.crt"])
+    assert context() is context()
+    file.write_text(pki["web.crt"])
+    with pytest.raises(tidelock.Unavailable, match="handshake"):
+        context()
+
+
 @pytest.mark.parametrize("kind, name, valid, invalid", [
     ("DNS", "Locks.Example.com", "locks.EXAMPLE.com", "example.com"),
     ("DNS", "*.example.com", "a.example.com", "a.b.example.com"),

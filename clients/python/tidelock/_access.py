@@ -93,7 +93,7 @@ class Access:
         cached = self.cached
         # gevent may have replaced the class since then, in a worker of a preloaded application.
         if not cached or cached[0] != text or type(cached[1]) is not ssl.SSLContext:
-            cached = self.cached = text, make_context(text, source)
+            cached = self.cached = text, make_context(text, source, ssl.SSLContext)
         return servers, settings, cached[1]
 
     def _fetch(self) -> bytes:

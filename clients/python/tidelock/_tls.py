@@ -4,16 +4,17 @@ from __future__ import annotations
 import base64
 import binascii
 import contextlib
+import functools
 import ipaddress
 import os
 import re
 import ssl
-import tempfile
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple, Type
 
 from ._access import PEM_BLOCK
 from .errors import make_error
 
+CONTEXTS_MAX = 8  # clients with the same PEM text share a context, which is expensive to create
 MFD_CLOEXEC = 1
 ROLE = "tidelock:server:"  # precedes the cluster's name in certificates of `tidelock cert new`
 PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which needs Python 3.10
@@ -25,11 +26,12 @@ class Certificate(NamedTuple):
     self_issued: bool
 
 
-def make_context(text: bytes, file: str) -> ssl.SSLContext:
+@functools.lru_cache(CONTEXTS_MAX)
+def make_context(text: bytes, file: str, kind: Type[ssl.SSLContext]) -> ssl.SSLContext:
     """Trusts the CAs in `text`, and presents the certificate that matches its key, if any."""
     try:
         certificates, key = _read_blocks(text)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context = kind(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False  # verify_server() checks the name
         context.verify_flags |= PARTIAL_CHAIN
         if key:
@@ -132,6 +134,7 @@ def _private_file(data: bytes) -> Iterator[str]:
     descriptor = _memory_file()
     in_memory, path = descriptor is not None, f"/proc/self/fd/{descriptor}"
     if descriptor is None:
+        import tempfile  # only now, because it is slow to load
         descriptor, path = tempfile.mkstemp()
     try:
         os.write(descriptor, data)
