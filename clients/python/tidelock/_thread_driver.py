@@ -68,6 +68,7 @@ class ThreadDriver(Inheritable):
         engine.link.nearest.survey = lambda samples, then: survey(
             access, samples, lambda: self.post(then))
         self.commands: Deque[Tuple[Callable[..., object], Tuple[Any, ...]]] = collections.deque()
+        self.latches: Deque[threading.Lock] = collections.deque()  # of finished requests
         self.ended = False
         self.sleep: Optional[object] = None  # identifies the thread's current wait for sockets
         self.interrupted_sleep: Optional[object] = None
@@ -122,6 +123,7 @@ class ThreadDriver(Inheritable):
         sleep = self.sleep
         if self.ended:  # a stopped engine only fails what it is given
             self._run_commands()
+            self._wake_callers()
         elif sleep is not None and sleep is not self.interrupted_sleep:
             waker = self.waker
             if waker:
@@ -170,7 +172,7 @@ class ThreadDriver(Inheritable):
         """Returns a lock that can be acquired once the request has finished."""
         finished = threading.Lock()
         finished.acquire()
-        request.callback = lambda _: finished.release()
+        request.callback = lambda _: self.latches.append(finished)
         if self.engine.reporter:
             self.engine.reporter.observe(request)
         return finished
@@ -182,6 +184,13 @@ class ThreadDriver(Inheritable):
             except IndexError:
                 return
             command(*args)
+
+    def _wake_callers(self) -> None:
+        while self.latches:
+            try:
+                self.latches.popleft().release()
+            except IndexError:
+                return
 
     # --- the engine's thread ---
 
@@ -200,13 +209,14 @@ class ThreadDriver(Inheritable):
             self.engine.stop(make_error("closed", "the client's background thread failed"))
             self.waker, self.ended = None, True
             self._run_commands()
+            self._wake_callers()
 
     def _turn(self) -> None:
         self._run_commands()
         self.engine.poll()
         wanted = self.engine.link.connections()
-        for channel in self.channels.values():
-            if channel.socket and channel.connection in wanted:
+        for connection, channel in self.channels.items():
+            if (connection.output or channel.unsent) and channel.socket and connection in wanted:
                 self._send(channel, channel.socket)
         if self.is_alarmed:  # only now, because a caller is waiting for the request to be sent
             self._clear_alarm()
@@ -216,6 +226,7 @@ class ThreadDriver(Inheritable):
             return
         self.sleep = object()
         pause = 0 if self.commands else min(self.engine.timers.due - clock(), SLEEP_S_MAX)
+        self._wake_callers()  # any earlier, they would sleep again until this thread frees the GIL
         ready = self.selector.select(max(pause, 0))
         self.sleep = None
         for key, events in () if self.forked else ready:

@@ -12,7 +12,7 @@ from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
 from ._core.grants import Block, Hold
 from ._core.request import Write
-from ._guards import Fence, remove_fences
+from ._guards import Fence, lift, remove_fences
 from ._thread_driver import ThreadDriver
 from .cancel import CancelScope, active_scopes, wait_slices
 from .errors import Cancelled, Error, make_error
@@ -104,6 +104,9 @@ class Grant(BaseGrant):
         """Returns `LockLost` if the grant was lost before this release."""
         if self._driver.forked:
             return None
+        if self._hold.ended and self._hold.ended_with:  # a second release need not wake the engine
+            lift(self._hold)
+            return self._loss()
         write = self._release_call(timeout, function, unused)
         try:
             self._driver.perform(write, self._driver.engine.grants.release, self._hold, write)

@@ -50,6 +50,7 @@ class Hold:
             else [self.path]
         self.deadline = math.inf  # of the maximum hold time, or of a claim's lease
         self.timer: Optional[Timer] = None
+        self.check: Optional[Timer] = None  # see CHECK_DELAY_S
         self.lease = 0.0  # seconds
         self.lapsed = False  # some thread has seen the deadline pass
         self.ended = False
@@ -140,7 +141,6 @@ class Grants:
         self.engine = engine
         self.holds: Dict[Tuple[str, int], List[Hold]] = {}
         self.subscribed: Optional[Session] = None  # on the current connection
-        self.unchecked: List[Hold] = []
         self.count = 0
         # Application threads add a block before they check that its hold has not ended.
         self.blocks: Dict[Block, None] = {}
@@ -179,9 +179,7 @@ class Grants:
         if self.engine.link.lifeline.ready:
             self._check(hold, self.engine.link.lifeline.ready)
         if self.subscribed is hold.session:
-            if not self.unchecked:
-                self.engine.timers.after(CHECK_DELAY_S, self._check_later)
-            self.unchecked.append(hold)
+            hold.check = self.engine.timers.after(CHECK_DELAY_S, lambda: self._check_later(hold))
         elif self.engine.link.ready:
             self._watch(hold, self.engine.link.ready)
 
@@ -195,6 +193,7 @@ class Grants:
                 del self.holds[key]
         self.count -= 1
         self.engine.timers.cancel(hold.timer)
+        self.engine.timers.cancel(hold.check)
         hold.error, hold.ended = error, True
         if self.engine.reporter and hold.origin:
             self.engine.reporter.ended(hold.origin)
@@ -286,7 +285,7 @@ class Grants:
 
     def connected(self, connection: Connection) -> None:
         """Notifications are not repeated, so each connection checks every grant."""
-        self.subscribed, self.unchecked = None, []
+        self.subscribed = None
         for hold in self.all():
             self._watch(hold, connection)
 
@@ -332,11 +331,9 @@ class Grants:
         if not hold.ended and deadline != math.inf:
             hold.timer = self.engine.timers.at(deadline, check)
 
-    def _check_later(self) -> None:
-        holds, self.unchecked = self.unchecked, []
-        for hold in holds:
-            if not hold.ended and self.engine.link.ready:
-                self._watch(hold, self.engine.link.ready)
+    def _check_later(self, hold: Hold) -> None:
+        if self.engine.link.ready:
+            self._watch(hold, self.engine.link.ready)
 
     def _report_loss(self, hold: Hold, error: Error) -> None:
         self.engine.log(logging.INFO if error.name == "closed" else logging.WARNING, "grant_lost",

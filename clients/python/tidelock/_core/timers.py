@@ -44,8 +44,9 @@ class Timers:
             self.cancelled = 0
 
     def run(self) -> None:
+        """Also drops the first timers if they were cancelled, so that they wake no driver."""
         now = clock()
-        while self.heap and self.heap[0][0] <= now:
+        while self.heap and (self.heap[0][0] <= now or self.heap[0][2] is None):
             timer = heapq.heappop(self.heap)
             callback, timer[2] = timer[2], None
             if callback is None:
