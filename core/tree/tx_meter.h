@@ -71,6 +71,15 @@ static inline uint64_t cost_of_cells(uint64_t count)
     return (CHEAP - FREE) * COST_OF_CHEAP_CELL + (count - CHEAP) * COST_OF_CELL;
 }
 
+/* Every server receives, checks, syncs and stores the bytes of a transaction. This too counts toward
+ * UNAPPLIED_COST_MAX only, so that a lock call waits behind few large values. */
+static inline uint64_t cost_of_logging(uint64_t bytes)
+{
+    enum { COST_OF_LOGGED_BYTE = 128 };
+
+    return bytes * COST_OF_LOGGED_BYTE;
+}
+
 /* A server with recursive watches looks up each ancestor of a changed node. The leader cannot know
  * the watches of the others. Depth alone never makes a transaction too expensive. */
 static inline uint64_t cost_of_depth(struct bytes path)

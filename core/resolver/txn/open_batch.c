@@ -152,7 +152,8 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const uint64_t cells_cost = cost_of_cells(cells + drops.reads);
 
     if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
-    backlog_add(&r->gate.unapplied, r->zxid, r->tx.cost + cells_cost);
+    backlog_add(&r->gate.unapplied, r->zxid,
+                r->tx.cost + cells_cost + cost_of_logging(t.ops.len + result.len));
     work_estimate(r, 1 + cells + drops.count, t.ops.len + result.len + r->tx.cost / COST_OF_LOADED_BYTE);
     write_gate_charge(r, cells + drops.count, bytes);
     r->batch.cost += r->tx.cost + cells_cost;

@@ -264,6 +264,35 @@ static void and_writes_that_together_acknowledge_many_results(void)
     end();
 }
 
+static void and_large_values_long_before_they_fill_the_window(void)
+{
+    enum { WRITES = WINDOW_BYTES_MAX / PARENT_BYTES };
+    static const char data[PARENT_BYTES];
+    struct buf want = { 0 };
+
+    begin(3);
+    trio_write(t, 1, "/marks", BYTES_LIT(""));
+    const struct replica *leader = trio_replica(t, 1);
+    const uint64_t zxid = leader->machine.zxid;
+
+    want_encode(&want, &(struct want){ .kind = WANT_SET,
+                                       .path = BYTES_LIT("/marks"),
+                                       .data = bytes_of(data, sizeof data),
+                                       .version = -1 });
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
+    for (int i = 0; i < WRITES; i++)
+        trio_submit(t, 1,
+                    &(struct request){
+                        .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&want) });
+    for (int i = 0; i < 50; i++) trio_turn(t, 1);
+    OK(leader->resolver->zxid - zxid < WRITES / 3);
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
+    trio_settle(t);
+    IS(leader->machine.zxid, zxid + WRITES);
+    buf_fini(&want);
+    end();
+}
+
 /* That search cannot pause, and users can leave any number of removed quotas in its way. */
 static void a_server_indexes_the_quotas_before_its_first_request(void)
 {
@@ -569,6 +598,7 @@ int main(void)
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
     TEST(so_do_small_transactions_that_together_change_many_nodes);
     TEST(and_writes_that_together_acknowledge_many_results);
+    TEST(and_large_values_long_before_they_fill_the_window);
     TEST(a_server_indexes_the_quotas_before_its_first_request);
     TEST(all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
