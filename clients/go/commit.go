@@ -12,7 +12,7 @@ import "context"
 // from the grant's, so only the deadline of such a context limits the wait. [Grant.Release] and
 // [Grant.Do] report an error of the release itself.
 //
-// A grant that this client has not acquired fails with [ErrBadParams], and is not released.
+// A claim, or a grant that this client has not acquired, fails with [ErrBadParams], and is not released.
 func Releasing(g *Grant) Option {
 	return func(options Map) {
 		grants, _ := options[releasingKey].([]*Grant)
@@ -25,6 +25,9 @@ func (c *Client) commitAndRelease(ctx context.Context, grants []*Grant, args []a
 	g := grants[0]
 	if len(grants) > 1 || g == nil || g.session == nil || g.session.client != c {
 		return nil, newError("bad_params", "a transaction can release only one grant, which this client must have acquired")
+	}
+	if g.kind.release.takesUnused {
+		return nil, newError("bad_params", "releasing a claim would give its item back: write first, and then call Done")
 	}
 	options := c.guardedOptions(ctx, append(with[:len(with):len(with)], g.Guard()))
 	delete(options, releasingKey)

@@ -27,6 +27,16 @@ func TestACommitWritesAndReleasesWithoutALoss(t *testing.T) {
 	equal(t, string(must(c.Get(ctx, path)).Data), "done")
 }
 
+func TestACommitDoesNotGiveAClaimBack(t *testing.T) {
+	ctx, c, path := begin(t)
+	queue := c.Queue(path + "-queue")
+	must(queue.Add(ctx, []byte("job")))
+	claim := must(queue.Claim(ctx))
+	_, err := commit(ctx, c, claim.Grant, "create", path, "done")
+	expect(t, err, tidelock.ErrBadParams)
+	expect(t, claim.Done(ctx), nil)
+}
+
 func TestAFailedCommitStillReleases(t *testing.T) {
 	ctx, c, path := begin(t)
 	cancelled, cancel := context.WithCancel(ctx)

@@ -62,6 +62,7 @@ void call_reads(struct client_call *call); /* a read: says how new it must be */
 /* What the caller gave; before anything that depends on it. NULL: nothing. */
 enum { USES_READS = 1, USES_LOCK = 2, USES_DEPTH = 4, USES_CALL = 8, USES_PAGES = 16,
        USES_RELEASE = 32 };
+enum { CALL_OPTIONS_BYTES_MIN = offsetof(tl_call_options, release) }; /* its first size */
 void call_options(struct client_call *call, const tl_call_options *options, unsigned uses);
 uint64_t limit_of_ms(uint32_t ms); /* TL_FOREVER is CALL_LIMIT_NONE */
 void call_fail(struct client_call *call, int code, const char *why); /* the first one counts */

@@ -71,12 +71,11 @@ void call_options(struct client_call *call, const tl_call_options *options, unsi
     const char *why;
 
     if (options == NULL) return;
-    if (options->size < offsetof(tl_call_options, release)) {
+    if (options->size < CALL_OPTIONS_BYTES_MIN) {
         call_fail(call, ERR_BAD_OPTION, size_wrong);
         return;
     }
-    const size_t size =
-        options->size < sizeof known ? offsetof(tl_call_options, release) : sizeof known;
+    const size_t size = options->size < sizeof known ? CALL_OPTIONS_BYTES_MIN : sizeof known;
 
     memcpy(&known, options, size);
     why = useless(&known, uses);

@@ -234,7 +234,7 @@ uint64_t tl_acquire_async(tl_client *c, const char *function, const void *args, 
 static void build_lock(struct client_call *call, tl_client *c, const char *path, bool try_only,
                        const tl_call_options *options)
 {
-    const bool is_sound = options != NULL && options->size >= sizeof *options;
+    const bool is_sound = options != NULL && options->size >= CALL_OPTIONS_BYTES_MIN;
     const uint32_t delay_ms = is_sound ? options->delay_ms : 0;
     const unsigned flags =
         (try_only ? TL_TRY : 0u) | (is_sound && options->reentrant ? TL_REENTRANT : 0u);

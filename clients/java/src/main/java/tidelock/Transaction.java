@@ -116,13 +116,16 @@ public final class Transaction {
      * transaction succeeds, and never before the transaction is decided. After a timeout, the release continues in the
      * background. An error of the release itself is logged.
      *
-     * @param grant a grant of this client. Any other fails with {@code bad_params}, and is not released
+     * @param grant a grant of this client, except a claim. Any other fails with {@code bad_params}, and is not released
      * @return the protocol's result for each operation
      * @throws TidelockException.GuardFailed if the grant was already lost or released
      */
     public List<Map<String, Object>> commitAndRelease(Tidelock.Grant grant) {
         if (grant == null || grant.calls.engine() != calls.engine()) {
             throw Values.rejected("a transaction can release only a grant that this client has acquired");
+        }
+        if (grant.hold.kind.is(GrantKind.Trait.HAS_ITEM)) {
+            throw Values.rejected("releasing a claim would give its item back: write first, and then call done()");
         }
         long deadline = System.nanoTime() + calls.timeoutNanos();
         var all = new ArrayList<>(guards);

@@ -92,6 +92,15 @@ class CommitTest {
     }
 
     @Test
+    void aCommitDoesNotGiveAClaimBack(Tidelock client) {
+        var queue = client.queue("/committed-queue");
+        queue.add("job");
+        var claim = queue.claims().acquire();
+        assertFails("bad_params", () -> client.transaction().create("/claimed", "").commitAndRelease(claim));
+        claim.done();
+    }
+
+    @Test
     void theNextHolderSeesTheCommitAcrossRestarts(TestServer server) throws Exception {
         try (var holder = server.builder().session(PATIENCE).connect();
                 var waiter = server.builder().session(PATIENCE).connect()) {
