@@ -48,10 +48,11 @@ local function commit(c, ops, options)
   grants.states[grant].releasing = false
   if request.sent then
     settle(grant, #ops, ran and not results and more or nil)
-    guards.lift(grant)
   else
-    grants.release(grant)
+    grants.surrender(grant)
   end
+  -- Otherwise later writes fail, until the block ends or the grant is released explicitly.
+  if ran and results and not grants.states[grant].in_block then guards.lift(grant) end
   if not ran then error(results, 0) end
   return results, more
 end

@@ -135,19 +135,22 @@ local function is_ending(grant)
   return states[grant].released or states[grant].releasing
 end
 
--- Returns true if the grant was held until now, or had been released before.
-local function release(grant, extra, options)
-  if is_ending(grant) then
-    guards.lift(grant)
-    return true
-  end
+-- Returns true if the grant was held until now, or had been released before. It lifts no guard.
+local function surrender(grant, extra, options)
+  if is_ending(grant) then return true end
   local result <const>, err <const> = give_back(grant, states[grant].release, extra, options)
   local was_lost <const> = result == false or type(result) == "table" and result[getmetatable(grant).outcome] == false
   if was_lost then lose(grant, "no_node", "it had ended before its release") end
-  guards.lift(grant)
   if states[grant].loss then return nil, states[grant].loss end
   if err then return nil, err end
   return true
+end
+
+local function release(grant, extra, options)
+  local done <const>, err <const> = surrender(grant, extra, options)
+  guards.lift(grant)
+  if done then return true end
+  return nil, err
 end
 
 -- An explicit release reports a deletion only if no other method has returned it.
@@ -311,4 +314,4 @@ shared.grant = { states = states, args_of = args_of, end_of = end_of, lose = los
                  give_back = give_back, forget = forget, is_closing = is_closing, is_ending = is_ending,
                  release = release, release_explicitly = release_explicitly, end_block = end_block,
                  run_block = run_block, class_of = class_of, below_prefix = below_prefix, acquire = acquire,
-                 request_grant = request_grant, return_unreceived = return_unreceived }
+                 request_grant = request_grant, return_unreceived = return_unreceived, surrender = surrender }

@@ -6,7 +6,7 @@
 
 const { createError } = require('./errors')
 const { Grant } = require('./grant')
-const { UNGUARDED } = require('./guards')
+const { UNGUARDED, outsideBlocks } = require('./guards')
 const { RECIPE_ERRORS, withPrefix, write } = require('./operations')
 const { getCore, holding } = require('./symbols')
 const { checkSignal, onAbort } = require('./time')
@@ -47,7 +47,8 @@ async function commit (client, method, args, allOptions) {
   const signal = withdrawal?.signal
   if (options.signal?.aborted) withdrawal.abort(options.signal.reason)
   const transaction = sendTransaction(client[getCore](), args, grant, options, signal)
-  const release = grant.release({ timeout: options.timeout, signal })
+  // A release from outside lifts no guard, so the block's later writes fail.
+  const release = outsideBlocks(() => grant.release({ timeout: options.timeout, signal }))
   // The release has just aborted the grant's own signal, which must not cancel the transaction.
   const stopListening = onAbort(options.signal?.aborted === false && options.signal, reason => withdrawal.abort(reason))
   const [written, released] = await Promise.allSettled([transaction, release])

@@ -88,7 +88,7 @@ function enclosingGrants (core) {
     if (grant.client[getCore]() !== core) continue
     const { loss } = grant
     if (loss || !(isLifted || grant.held)) {
-      const how = loss ? `lost (${loss.message})` : 'released outside its block'
+      const how = loss ? `lost (${loss.message})` : 'released outside its block, or with a transaction'
       throw createError('guard_failed', `this code runs under the lock or other grant ${grant.path}, which was ${how}: ` +
         'end its block first, or pass { guard: UNGUARDED }')
     }

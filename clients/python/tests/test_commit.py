@@ -55,7 +55,7 @@ async def test_the_write_and_the_release_share_a_packet(client, server, other, p
     async with block(client.lock(path)) as lock:
         results = await call(client.commit([["create", path + "-data", "a"]], release=lock))
         assert is_free(other, path) and (lock.held, lock.error) == (False, None)
-        await call(client.create(path + "-after"))
+    await call(client.create(path + "-after"))
     assert [result["path"] for result in results] == [path + "-data"]
     assert other.get(path + "-data").data == b"a"
     assert [b"multi" in packet for packet in packets if b"lock.release" in packet] == [True]
@@ -70,6 +70,17 @@ async def test_a_failed_transaction_releases(client, server, other, path, operat
     with pytest.raises(error):
         await call(client.commit([["create", path + "-data", ""], operation], release=lock))
     assert is_free(other, path) and not other.exists(path + "-data")
+
+
+@pytest.mark.parametrize("operation", [["stat", "/"], ["delete", "/missing"], ["set", "/", object]])
+@with_both_clients
+async def test_the_block_cannot_write_afterwards(client, server, other, path, operation):
+    async with block(client.lock(path)) as lock:
+        with contextlib.suppress(tidelock.NoNode, tidelock.BadArgument):
+            await call(client.commit([operation], release=lock))
+        with pytest.raises(tidelock.GuardFailed):
+            await call(client.create(path + "-after"))
+    await call(client.create(path + "-after"))
 
 
 @pytest.mark.parametrize("is_noticed", [True, False])
@@ -101,7 +112,7 @@ async def test_a_reentrant_lock_loses_one_hold(client, server, other, path):
     async with block(client.lock(path, reentrant=True)) as outer:
         async with block(client.lock(path, reentrant=True)) as inner:
             await call(client.commit([["create", path + "-data", "a"]], release=inner))
-            with pytest.raises(tidelock.GuardFailed, match="already released"):
+            with pytest.raises(tidelock.GuardFailed, match="released"):
                 await call(client.commit([["set", path + "-data", "b"]], release=inner))
         assert outer.held and not is_free(other, path)
     assert is_free(other, path) and other.get(path + "-data").data == b"a"

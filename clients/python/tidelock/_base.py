@@ -4,7 +4,7 @@ from __future__ import annotations
 import inspect
 import logging
 import traceback
-from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, Tuple, TypeVar, Union
 
 from . import _guards
 from . import _operations as ops
@@ -97,11 +97,15 @@ class BaseClient:
         grant._driver.require_owner()
 
     def _last_write(self, operations: Operations, grant: BaseGrant, guard: Guard,
-                    timeout: Optional[float]) -> Write:
+                    timeout: Optional[float]) -> Tuple[Write, Optional[Error]]:
+        """Also returns why the write cannot be sent, because the grant is released even then."""
         own = [(path, grant.token) for path in grant._hold.paths]
-        nodes = [*own, *(node for node in self._guard(guard) if node not in own)]
-        args = self._prefix.arguments("multi", (operations,), {})
-        return ops.write_request("multi", args, {}, nodes, timeout)
+        try:
+            nodes = [*own, *(node for node in self._guard(guard) if node not in own)]
+            args = self._prefix.arguments("multi", (operations,), {})
+            return ops.write_request("multi", args, {}, nodes, timeout), None
+        except Error as error:
+            return ops.write_request("multi", ([],), {}, own, None), error
 
     def _results(self, transaction: Write) -> List[Dict[str, Any]]:
         if transaction.error:
@@ -243,6 +247,14 @@ class BaseGrant:
         write = self._hold.release_call(function, unused)
         write.deadline = ops.deadline(timeout)
         _guards.lift(self._hold)
+        return write
+
+    def _last_release(self, timeout: Optional[float]) -> Optional[Write]:
+        """The release of a commit. It lifts no guard, so the block's later writes fail."""
+        if self._reentries:
+            return None
+        write = self._hold.release_call()
+        write.deadline = ops.deadline(timeout)
         return write
 
     def _release_soon(self, function: str = "", unused: bool = False) -> None:

@@ -159,8 +159,8 @@ def _fenced(hold: Hold, loss: Optional[Error]) -> Error:
         return make_error("closed", "this client was closed")
     error = make_error("guard_failed", (
         f"this code runs under the lock or other grant {hold.shown_path}, which was "
-        f"{f'lost ({loss})' if loss else 'released by another thread or task'}: end its block or "
-        "release its mutex first, or pass guard=tidelock.UNGUARDED"))
+        f"{f'lost ({loss})' if loss else 'released by a commit, or by another thread or task'}: "
+        "end its block or release its mutex first, or pass guard=tidelock.UNGUARDED"))
     error.__cause__ = loss
     return error
 

@@ -24,7 +24,7 @@ from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncPartitio
 from .async_mutexes import AsyncMutex
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
-from .errors import Error, LockLost, make_error
+from .errors import LockLost, make_error
 from .mirrors import AsyncMirror
 from .telemetry import TelemetryHook
 from .values import Data, Leader, Node, State
@@ -155,17 +155,11 @@ class AsyncClient(BaseClient):
 
         The grant always guards the transaction, and is released even if that fails. Returns the
         results of the operations. After a timeout, the release continues in the background.
-        A claim cannot be released this way.
+        Later writes of the grant's block fail. A claim cannot be released this way.
         """
         self._check_release(release)
-        try:
-            transaction = self._last_write(operations, release, guard, timeout)
-        except Error:
-            if not release._reentries:
-                with contextlib.suppress(Error):
-                    await release._end(timeout)
-            raise
-        await release._commit(transaction, timeout)
+        transaction, rejection = self._last_write(operations, release, guard, timeout)
+        await release._commit(transaction, rejection, timeout)
         return self._results(transaction)
 
     def watch(self, path: str, recursive: bool = False) -> AsyncWatch:

@@ -92,13 +92,14 @@ class AsyncGrant(BaseGrant):
         await self._driver.start(write, self._driver.engine.grants.release, self._hold, write)
         return ops.loss_before_release(self._hold, write)
 
-    async def _commit(self, transaction: Write, timeout: Optional[float]) -> None:
+    async def _commit(self, transaction: Write, rejection: Optional[Error],
+                      timeout: Optional[float]) -> None:
         """Returns when the transaction and the release have finished, in any way."""
         driver = self._driver
         decided = driver.latch(transaction)
-        release = None if self._reentries else self._release_call(timeout, "", False)
+        release = self._last_release(timeout)
         released = release and driver.latch(release)
-        driver.post(driver.engine.grants.commit, self._hold, transaction, release)
+        driver.post(driver.engine.grants.commit, self._hold, transaction, rejection, release)
         try:
             await decided
         except asyncio.CancelledError:

@@ -22,7 +22,7 @@ from ._operations import Operation
 from ._partitions import ThreadPartitions
 from ._thread_driver import ThreadDriver
 from .cancel import wait_slices
-from .errors import Error, LockLost, make_error
+from .errors import LockLost, make_error
 from .grants import Grant, LoopTerm, Partition, ReadLock, Term, WriteLock, require_plain
 from .mirrors import Mirror
 from .mutexes import Mutex
@@ -173,17 +173,11 @@ class Client(BaseClient):
 
         The grant always guards the transaction, and is released even if that fails. Returns the
         results of the operations. After a timeout, the release continues in the background.
-        A claim cannot be released this way.
+        Later writes of the grant's block fail. A claim cannot be released this way.
         """
         self._check_release(release)
-        try:
-            transaction = self._last_write(operations, release, guard, timeout)
-        except Error:
-            if not release._reentries:
-                with contextlib.suppress(Error):
-                    release._end(timeout)
-            raise
-        release._commit(transaction, timeout)
+        transaction, rejection = self._last_write(operations, release, guard, timeout)
+        release._commit(transaction, rejection, timeout)
         return self._results(transaction)
 
     def watch(self, path: str, recursive: bool = False) -> Watch:

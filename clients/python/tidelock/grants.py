@@ -115,14 +115,15 @@ class Grant(BaseGrant):
                 raise
         return ops.loss_before_release(self._hold, write)
 
-    def _commit(self, transaction: Write, timeout: Optional[float]) -> None:
+    def _commit(self, transaction: Write, rejection: Optional[Error],
+                timeout: Optional[float]) -> None:
         """Returns when the transaction and the release have finished, in any way."""
         driver = self._driver
-        release = None if self._reentries else self._release_call(timeout, "", False)
+        release = self._last_release(timeout)
         released = release and driver.latch(release)
         try:
             driver.perform(transaction, driver.engine.grants.commit, self._hold, transaction,
-                           release)
+                           rejection, release)
         except Error as error:
             if error is not transaction.error:  # it comes from a signal handler
                 raise

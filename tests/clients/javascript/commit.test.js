@@ -26,7 +26,15 @@ test('the write lands, the lock is free, and its block succeeds', async () => {
     const { results } = await create('/lands', lock, { signal: lock.signal })
     assert.deepEqual([results[0].path, lock.held, lock.loss], ['/lands', false, null])
     assert.ok(await isFree(lock))
-    await client.set('/lands', 'unguarded')
+    await assert.rejects(client.set('/lands', 'too late'), FENCED)
+  })
+  await client.set('/lands', 'unguarded')
+})
+
+test('the block cannot write after a failed transaction', async () => {
+  await client.withLock('/fallback-lock', async lock => {
+    await assert.rejects(create('/missing/child', lock), { code: 'no_node' })
+    await assert.rejects(client.create('/fallback', ''), FENCED)
   })
 })
 

@@ -40,10 +40,26 @@ def the_write_lands_the_lock_is_free_and_its_block_succeeds():
 @rule
 def a_failed_transaction_reports_its_error_and_the_lock_is_free():
     for path, code in ("/missing/child", "no_node"), ("relative", "bad_path"):
-        same(holder.do(f"return create('{path}', assert(c:lock('/b')))"), code)
+        same(holder.do(f"lock = assert(c:lock('/b')) return create('{path}', lock)"), code)
         assert not exists("/b/holder")
-    assert "op 1" in holder.do("return select(2, pcall(create, 7, assert(c:lock('/b'))))")
+        same(holder.do("return select(2, c:create('/fallback')).code"), "guard_failed")
+        holder.do("assert(lock:release())")
+    holder.do("lock = assert(c:lock('/b'))")
+    assert "op 1" in holder.do("return select(2, pcall(create, 7, lock))")
     assert not exists("/b/holder")
+    holder.do("assert(lock:release()) assert(c:create('/fallback'))")
+
+
+@rule
+def a_block_cannot_write_after_its_last_transaction():
+    same(holder.do("""
+        local code
+        assert(assert(c:lock("/b")):use(function(lock)
+          assert(create("/last", lock) == "/last")
+          code = select(2, c:set("/last", "late")).code
+        end))
+        assert(c:set("/last", "unguarded"))
+        return code"""), "guard_failed")
 
 
 @rule
@@ -58,6 +74,7 @@ def nothing_is_written_after_a_loss_and_the_block_fails():
             wait_for(lambda: holder.do("return lock:__lost()") == "true", "the loss is known")
         same(holder.do("return create('/lost', lock, { guard = tidelock.UNGUARDED })"),
              "guard_failed")
+        same(holder.do("return select(2, c:create('/lost')).code"), "guard_failed")
         proxy.hidden = []
         same(holder.do("return select(2, pcall(function() local _ <close> = lock end)).code"),
              "no_node")
@@ -142,6 +159,7 @@ def both_requests_continue_after_a_timeout():
         same(holder.do("return create('/late', lock, { timeout_ms = 50 })"), "pending")
     wait_for(lambda: not exists("/h/holder"), "the lock is free")
     assert exists("/late")
+    holder.do("assert(lock:release())")
 
 
 run()

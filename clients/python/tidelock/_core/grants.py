@@ -232,11 +232,14 @@ class Grants:
                 self.engine.submit(hold.release_call())
         write.finish(None)
 
-    def commit(self, hold: Hold, write: Write, release: Optional[Write]) -> None:
+    def commit(self, hold: Hold, write: Write, rejection: Optional[Error],
+               release: Optional[Write]) -> None:
         """Sends a last write and the release together. Their numbers keep them in order."""
         # The servers would accept the guard while another hold of a re-entrant lock remains.
         loss = hold.loss()
-        if not self.engine.closing and (loss or hold.ended):
+        if rejection:
+            write.finish(None, rejection)
+        elif not self.engine.closing and (loss or hold.ended):
             write.finish(None, make_error("guard_failed", (
                 f"the lock or other grant {hold.shown_path} was "
                 f"{f'lost ({loss})' if loss else 'already released'}, so nothing was written")))

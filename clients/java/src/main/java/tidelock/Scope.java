@@ -80,7 +80,15 @@ final class Scope {
         for (Entry entry : hold.entries) {
             if (entry.isBlock) {
                 entry.isLifted |= entry.thread == Thread.currentThread() && !entry.grant.isReleasedElsewhere();
-            } else if (reportedLoss.get() != hold) {
+            }
+        }
+        committed(hold);
+    }
+
+    /** Ends the guard of a blocking acquisition, but not that of a block. */
+    void committed(Hold hold) {
+        for (Entry entry : hold.entries) {
+            if (!entry.isBlock && reportedLoss.get() != hold) {
                 entry.isLifted = true;
                 entry.hasEnded = true;
             }

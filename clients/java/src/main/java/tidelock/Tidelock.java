@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
@@ -263,12 +264,17 @@ public final class Tidelock implements AutoCloseable {
         }
 
         final void release(boolean isUnused) {
-            awaitRelease(startPlainRelease(isUnused), calls.timeoutNanos());
+            awaitRelease(startPlainRelease(() -> startRelease(hold.release, isUnused)), calls.timeoutNanos());
         }
 
-        private CompletableFuture<Object> startPlainRelease(boolean isUnused) {
+        /** Lifts no guard, so the holder's later writes fail. */
+        private void startLastRelease() {
+            startPlainRelease(() -> calls.engine().holds.release(hold, hold.release, false));
+        }
+
+        private CompletableFuture<Object> startPlainRelease(Supplier<CompletableFuture<Object>> start) {
             boolean isFirst = releaser.compareAndSet(null, Thread.currentThread());
-            var released = startRelease(hold.release, isUnused);
+            var released = start.get();
             if (isFirst) {
                 response = released;
             }
@@ -283,14 +289,14 @@ public final class Tidelock implements AutoCloseable {
                             "the grant " + path + " was lost or released before this transaction");
                 }
                 calls.engine().requests.submit(write);
-                startPlainRelease(false);
+                startLastRelease();
             });
         }
 
         /** Releases the grant unless that has started, and waits. An exception would hide the write's outcome. */
         final void releaseAfterLastWrite(long limitNanos) {
             try {
-                startPlainRelease(false);
+                startLastRelease();
                 awaitRelease(response, limitNanos);
             } catch (TidelockException e) {
                 Threads.logUnhandled("the release of " + path, e);
@@ -325,6 +331,8 @@ public final class Tidelock implements AutoCloseable {
             if (releaser.get() != Thread.currentThread()) {
                 endBlock(false);
                 checked(null);
+            } else {
+                scope().released(hold); // a failed commit has kept the guard
             }
         }
 

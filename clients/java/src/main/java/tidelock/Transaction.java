@@ -114,7 +114,8 @@ public final class Transaction {
      * Sends the operations together with the release of a grant, which guards them. This saves a round trip and a disk
      * sync. The method returns or throws after the grant has been released. The grant is released whether or not the
      * transaction succeeds, and never before the transaction is decided. After a timeout, the release continues in the
-     * background. An error of the release itself is logged.
+     * background. An error of the release itself is logged. Later writes fail with {@code guard_failed} until the end
+     * of {@link Tidelock.Grant#call}, and after a failed transaction until you close or release the grant.
      *
      * @param grant a grant of this client, except a claim. Any other fails with {@code bad_params}, and is not released
      * @return the protocol's result for each operation
@@ -131,7 +132,9 @@ public final class Transaction {
         var all = new ArrayList<>(guards);
         grant.hold.paths.forEach(path -> all.add(new Guard(grant, path)));
         try {
-            return resultsOf(calls.run(request(all), grant::submitLastWrite));
+            var reply = calls.run(request(all), grant::submitLastWrite);
+            grant.scope().committed(grant.hold);
+            return resultsOf(reply);
         } finally {
             grant.releaseAfterLastWrite(deadline - System.nanoTime());
         }

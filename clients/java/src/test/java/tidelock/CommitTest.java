@@ -27,8 +27,9 @@ class CommitTest {
             assertEquals(1, client.transaction().create("/plain", "done").commitAndRelease(lock).size());
             assertFalse(lock.held());
             assertTrue(other.tryLock("/plain-lock").isPresent());
-            return client.create("/plain/unguarded", "");
+            return assertFails("guard_failed", () -> client.create("/plain/late", ""));
         });
+        client.create("/plain/unguarded", "");
         assertNull(lock.error());
         assertEquals("done", new String(other.get("/plain").data()));
     }
@@ -36,9 +37,12 @@ class CommitTest {
     @Test
     void aFailedCommitStillReleases(Tidelock client, Tidelock other) {
         Map.of("no_node", "", "bad_params", new Object()).forEach((error, data) -> {
-            var lock = client.lock("/failed-" + error);
-            assertFails(error, () -> client.transaction().set("/missing", data).commitAndRelease(lock));
-            assertTrue(other.tryLock("/failed-" + error).isPresent());
+            try (var lock = client.lock("/failed-" + error)) {
+                assertFails(error, () -> client.transaction().set("/missing", data).commitAndRelease(lock));
+                assertTrue(other.tryLock("/failed-" + error).isPresent());
+                assertFails("guard_failed", () -> client.create("/fallback-" + error, ""));
+            }
+            client.create("/fallback-" + error, "");
         });
     }
 
