@@ -75,7 +75,8 @@ void call_options(struct client_call *call, const tl_call_options *options, unsi
         call_fail(call, ERR_BAD_OPTION, size_wrong);
         return;
     }
-    const size_t size = options->size < sizeof known ? CALL_OPTIONS_BYTES_MIN : sizeof known;
+    const size_t size =
+        options->size < sizeof known ? CALL_OPTIONS_BYTES_MIN : sizeof known;
 
     memcpy(&known, options, size);
     why = useless(&known, uses);

@@ -219,7 +219,8 @@ static void a_lock_has_its_delay_and_is_taken_again(void)
     IS(asked_number("delay"), 0);
     IS(tl_lock_acquire(c, "/lock", 0, &lock), TL_OK);
     IS(asked_number("delay"), -1);
-    const tl_call_options older = { .size = offsetof(tl_call_options, release), .delay_ms = 400 };
+    const tl_call_options older = { .size = offsetof(tl_call_options, release),
+                                    .delay_ms = 400 };
 
     IS(tl_lock_try_as(c, "/lock", &older, &lock), TL_OK);
     IS(asked_number("delay"), 400);

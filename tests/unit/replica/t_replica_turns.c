@@ -282,8 +282,9 @@ static void and_large_values_long_before_they_fill_the_window(void)
     t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
     for (int i = 0; i < WRITES; i++)
         trio_submit(t, 1,
-                    &(struct request){
-                        .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&want) });
+                    &(struct request){ .kind = REQUEST_WRITE,
+                                       .wants_count = 1,
+                                       .wants = buf_bytes(&want) });
     for (int i = 0; i < 50; i++) trio_turn(t, 1);
     OK(leader->resolver->zxid - zxid < WRITES / 3);
     t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
