@@ -16,6 +16,16 @@ from test_asyncio import in_loop
 
 import tidelock
 
+# Precedes a program, so that its interrupt comes while a loop is still starting the thread.
+SLOW_THREAD_START = """
+        import threading, time
+        def start_slowly(thread, start=threading.Thread.start):
+            start(thread)
+            while thread.name in ("tidelock-worker", "tidelock-partition-0"):
+                time.sleep(0.01)
+        threading.Thread.start = start_slowly
+"""
+
 
 def run_program(server, path, program):
     done = subprocess.run([sys.executable, "-c", textwrap.dedent(program), server.address, path],

@@ -3,13 +3,14 @@ import asyncio
 
 import pytest
 from test_asyncio import in_loop
-from test_blocks import run_program
+from test_blocks import SLOW_THREAD_START, run_program
 
 import tidelock
 
 
-def test_ctrl_c_stops_the_tasks_and_waits_for_their_last_writes(server, other, path):
-    assert run_program(server, path, """
+@pytest.mark.parametrize("prelude", ["", SLOW_THREAD_START], ids=["plain", "while_starting"])
+def test_ctrl_c_stops_the_tasks_and_waits_for_their_last_writes(server, other, path, prelude):
+    assert run_program(server, path, prelude + """
         import os, signal, sys, tidelock
         signal.signal(signal.SIGINT, signal.default_int_handler)
         client = tidelock.Client(sys.argv[1])

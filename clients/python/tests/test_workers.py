@@ -3,14 +3,15 @@ import asyncio
 
 import pytest
 from test_asyncio import in_loop
-from test_blocks import run_program
+from test_blocks import SLOW_THREAD_START, run_program
 
 import tidelock
 
 
-def test_ctrl_c_lets_the_running_handler_finish(server, other, path):
+@pytest.mark.parametrize("prelude", ["", SLOW_THREAD_START], ids=["plain", "while_starting"])
+def test_ctrl_c_lets_the_running_handler_finish(server, other, path, prelude):
     other.queue(path).add("first")
-    assert run_program(server, path, """
+    assert run_program(server, path, prelude + """
         import os, signal, sys, time, tidelock
         signal.signal(signal.SIGINT, signal.default_int_handler)
         client = tidelock.Client(sys.argv[1])

@@ -18,8 +18,7 @@ if TYPE_CHECKING:
 class _TaskSlot(_Slot):
     owner: TaskPartitions
 
-    def __init__(self, owner: TaskPartitions, member: Hold, number: int) -> None:
-        super().__init__(owner, member, number)
+    def start(self) -> None:
         self.task = asyncio.ensure_future(self._run())
 
     def stop(self) -> None:

@@ -69,6 +69,9 @@ class _Slot:
     def pause(self, operation: str, cause: str) -> None:
         self.next_at = clock() + self.backoff.failed(operation, cause)
 
+    def start(self) -> None:
+        raise NotImplementedError
+
     def stop(self) -> None:
         raise NotImplementedError
 
@@ -126,6 +129,7 @@ class _Partitions(Generic[S]):
                 slot.stop()
         for number in sorted(numbers - {slot.number for slot in self.slots if not slot.is_stopped}):
             self.slots.append(self.slot_class(self, member, number))
+            self.slots[-1].start()  # last, because an interrupt can come while a thread starts
 
     def _retried(self, function: str, attempt: Callable[[], Operation[T]],
                  may_retry: Callable[[], bool]) -> Operation[Optional[T]]:
@@ -150,8 +154,11 @@ class _ThreadSlot(_Slot):
         super().__init__(owner, member, number)
         self.scope, self.ended = CancelScope(), threading.Event()
         self.partition: Optional[Partition] = None
+        self.has_begun = False
+
+    def start(self) -> None:
         threading.Thread(target=contextvars.copy_context().run, args=(self._run,),
-                         name=f"tidelock-partition-{number}", daemon=True).start()
+                         name=f"tidelock-partition-{self.number}", daemon=True).start()
 
     def stop(self) -> None:
         self.is_stopped = True
@@ -163,6 +170,7 @@ class _ThreadSlot(_Slot):
         return self.ended.is_set()
 
     def _run(self) -> None:
+        self.has_begun = True
         try:
             while self.earlier:
                 self.earlier.pop().ended.wait()
@@ -224,6 +232,7 @@ class ThreadPartitions(_Partitions[_ThreadSlot]):
         try:
             self.assign(member, set())
             for slot in self.slots:
-                slot.ended.wait()
+                if slot.has_begun:  # a slot that begins later sees that it was stopped
+                    slot.ended.wait()
         finally:  # after a second KeyboardInterrupt, the tasks still have their grants
             self.post(self.engine.grants.release, member, member.release_call())

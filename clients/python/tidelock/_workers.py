@@ -116,27 +116,28 @@ class ThreadWorker(_Worker):
         super().__init__(client, self.driver, path, concurrency, lease, retry_delay)
         self.stop = CancelScope()
         self.errors: List[BaseException] = []
+        # Each slot adds itself, because an interrupt can come while its thread is being started.
+        self.begun: List[threading.Event] = []
 
     def run(self) -> None:
         """The caller only waits, so a KeyboardInterrupt never interrupts a handler."""
-        slots: List[threading.Event] = []
+        slots = [threading.Event() for _ in range(self.concurrency)]
         try:
-            for _ in range(self.concurrency):
-                ended = threading.Event()
+            for ended in slots:
                 threading.Thread(target=contextvars.copy_context().run, args=(self._slot, ended),
                                  name="tidelock-worker", daemon=True).start()
-                slots.append(ended)
             for ended in slots:
                 ended.wait()
         finally:
             self.stop.cancel()
             self.loop.end()
-            for ended in slots:
+            for ended in self.begun:
                 ended.wait()
         if self.errors:
             raise self.errors[0]
 
     def _slot(self, ended: threading.Event) -> None:
+        self.begun.append(ended)
         scopes = (*active_scopes.get(), self.stop)
         try:
             while True:
