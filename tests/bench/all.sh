@@ -2,7 +2,7 @@
 # Runs the measurements of docs/internals/benchmarks.md with one build, and writes their tables.
 #   sh .ci/packages ci bench               once: installs Redis, PostgreSQL and client libraries
 #   sh tests/bench/peers.sh                once: fetches ZooKeeper and etcd
-#   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 35 minutes
+#   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 30 minutes
 # The output of each step goes to DIR/STEP.txt. The exit status is 1 if a script failed or missed
 # its own threshold; later steps still run. The build is ./build, or TIDELOCK_BUILD.
 set -eu

@@ -3,7 +3,7 @@
 # time, in turns. Prints a table of medians and ratios; --out DIR keeps it with the chart and
 # every single figure. tests/bench/README.md says what is measured and how.
 #   sh tests/bench/peers.sh           once: fetches the peers (nothing is installed)
-#   sh tests/bench/compare.sh                                           all of it, 18 minutes
+#   sh tests/bench/compare.sh                                           all of it, 20 minutes
 #   sh tests/bench/compare.sh --rows set,get --rounds 1 --systems tidelock,etcd
 # The build is ./build (TIDELOCK_BUILD names another); it is made if it is not there.
 set -eu

@@ -12,12 +12,6 @@ DOC_BEGIN, DOC_END = "<!-- compare.sh: begin -->", "<!-- compare.sh: end -->"
 
 
 def warmup_line(warmups):
-    """Results whose warm-ups name no cluster had new JVMs in each round."""
-    if "cluster" not in warmups[0]:
-        seconds, share = (figures.median([warmup[name] for warmup in warmups])
-                          for name in ("seconds", "compiler_share"))
-        return ("In each round, ZooKeeper first ran the loads for %.0f s. By then, its JIT "
-                "compilers used %.0f %% of its CPU time." % (seconds, 100 * share))
     return ("ZooKeeper first ran the loads for at least %.0f s. By then, its JIT compilers used at "
             "most %.0f %% of its CPU time." % (min(w["seconds"] for w in warmups),
                                                100 * max(w["compiler_share"] for w in warmups)))
