@@ -1,5 +1,5 @@
 -- commit.lua -- client:multi with the option `release`. The C library sends both requests, and this
--- file keeps the grant's state as its release() would.
+-- file records that the grant has ended.
 
 local _, shared <const> = ...
 local client <const>, failure <const> = shared.client, shared.failure
@@ -51,7 +51,7 @@ local function commit(c, ops, options)
   else
     grants.surrender(grant)
   end
-  -- Otherwise later writes fail, until the block ends or the grant is released explicitly.
+  -- In a block or after a failure, the guard stays until the block ends or release() is called.
   if ran and results and not grants.states[grant].in_block then guards.lift(grant) end
   if not ran then error(results, 0) end
   return results, more
