@@ -20,9 +20,22 @@ KEYS = {"op", "clients", "depth", "size", "seconds", "count", "ops_per_s", "p50_
         "server_cpu_s_per_1000", "server_resident_bytes", "client_cpu_s_per_1000", "servers"}
 
 
-def bench(op, *flags):
-    """What it says of one second; whatever it is, it must make sense."""
-    got = answers("bench", "--op", op, "--seconds", "1", "--warmup", "0", *flags)
+def measure(op, *flags, seconds=1):
+    """The exit status, report and standard error of a run in which an operation has ended. A stall
+    can fill a run of one second, so a longer run follows an empty one."""
+    status, out, err = cli("bench", "--op", op, "--seconds", str(seconds), "--warmup", "0",
+                           "-o", "json", *flags)
+    same(out.count("\n"), 1, "lines of output (%s)" % err)
+    got = json.loads(out)
+    if got["count"] + got["errors"] == 0 and seconds == 1:
+        return measure(op, *flags, seconds=5)
+    return status, got, err
+
+
+def bench(op, *flags, seconds=1):
+    """The report of a run without failures; whatever it is, it must make sense."""
+    status, got, err = measure(op, *flags, seconds=seconds)
+    same((status, err), (OK, ""), "status and standard error")
     same(KEYS - set(got), set(), "missing keys")
     same((got["op"], got["errors"], got["errors_by_name"]), (op, 0, {}), "errors")
     assert got["count"] > 0 and got["ops_per_s"] > 0, got
@@ -45,14 +58,13 @@ def operations_on_nodes():
 @rule
 def nodes_of_an_earlier_run_may_be_used_again():
     bench("get", "--keys", "16", "--prepared")
-    status, out, _ = cli("bench", "--op", "get", "--keys", "1000000", "--prepared",
-                         "--seconds", "1", "--warmup", "0", "-o", "json")
-    same((status, list(json.loads(out)["errors_by_name"])), (FAILED, ["no_node"]), "others")
+    status, got, _ = measure("get", "--keys", "1000000", "--prepared")
+    same((status, list(got["errors_by_name"])), (FAILED, ["no_node"]), "others")
 
 
 @rule
 def a_delete_ends_when_all_nodes_are_gone():
-    got = bench("delete", "--keys", "50", "--clients", "3", "--depth", "4")
+    got = bench("delete", "--keys", "50", "--clients", "3", "--depth", "4", seconds=3600)
     same(got["count"], 50, "deleted")
 
 
@@ -105,10 +117,9 @@ def in_an_open_loop_operations_come_at_the_rate():
 
 @rule
 def what_comes_too_fast_is_not_left_out():
-    """One client at a time cannot do a million a second: most of them are late."""
-    status, out, err = cli("bench", "--op", "set", "--rate", "1000000", "--seconds", "1",
-                           "--warmup", "0", "--timeout", "300", "-o", "json")
-    got = json.loads(out)
+    """One client at a time cannot do a million a second: most of them are late. The timeout
+    outlasts a stall, because a write that is sent and gets no response counts as `pending`."""
+    status, got, err = measure("set", "--rate", "1000000", "--timeout", "3000")
     same((status, got["count"] + got["errors"]), (FAILED, 1000000), "operations")
     same(got["errors_by_name"], {"timeout": got["errors"]}, "failures")
     assert "timeout" in err, err
@@ -134,10 +145,8 @@ def the_table_and_its_progress_are_for_people():
 @rule
 def a_failure_has_its_name():
     cli("recipe", "put", "--shipped", "-", "counter", data=b"return { add = function() error('no') end }")
-    status, out, err = cli("bench", "--op", "counter", "--seconds", "1", "--warmup", "0",
-                           "-o", "json")
+    status, got, err = measure("counter")
     cli("recipe", "rm", "counter")
-    got = json.loads(out)
     same((status, got["count"], list(got["errors_by_name"])), (FAILED, 0, ["script_failed"]),
          "failures")
     assert "script_failed" in err, err
