@@ -130,6 +130,10 @@ class Context(contextlib.ExitStack):
     def requests(self, method: str) -> List[Request]:
         return [r for r in self.proxy.requests if r.method == method]
 
+    def wait_for_result(self, method: str) -> None:
+        """Unlike a node with a time limit, a result in the proxy stays there to be seen."""
+        wait_for(lambda: any(r.result for r in self.requests(method)), "a result of " + method)
+
     def wait_for_grant_watches(self, count: int) -> None:
         wait_for(lambda: sum(r.done for r in self.requests("grant.watch")) >= count,
                  "the client sends grant.watch for each grant")

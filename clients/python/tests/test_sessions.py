@@ -64,4 +64,4 @@ def test_a_burst_beyond_the_window_is_applied_in_order(client, path):
 
 def test_the_constructor_gives_up_at_its_timeout(tmp_path):
     with pytest.raises(tidelock.Unavailable, match="absent"):
-        tidelock.Client(f"unix:{tmp_path}/absent", timeout=0.1)
+        tidelock.Client(f"unix:{tmp_path}/absent", timeout=2)  # it names a failed attempt

@@ -106,11 +106,12 @@ def a_lock_that_has_reported_its_loss_guards_no_write(s: Context) -> None:
 def a_grant_that_expired_on_its_way_is_not_returned(s: Context) -> None:
     """Never count the hold time from the arrival of a response, which may have been delayed."""
     s.connect()
-    with s.proxy.delaying("responses"):
-        late = s.driver.begin("acquire", "lock", s.at("lock"),
-                              {"max_hold_ms": 500, "delay_ms": 0, "try": True})
-        wait_for(lambda: s.query("lock.state", "lock"), "the servers grant the lock")
-        s.call("lock.acquire", "lock")
+    s.proxy.hold_responses()
+    late = s.driver.begin("acquire", "lock", s.at("lock"),
+                          {"max_hold_ms": 500, "delay_ms": 0, "try": True})
+    s.wait_for_result("call")
+    s.call("lock.acquire", "lock")
+    s.proxy.deliver()
     same(s.driver.error(late).name in STALE + ("timeout",), True, "whether it reports a loss")
 
 

@@ -141,8 +141,8 @@ def a_declared_grant_ends_at_its_deadline_without_a_server(s: Context) -> None:
     """Signal the loss `remaining` milliseconds after the call was sent. If the acquisition has
     waited, count from a call of FUNCTION._remaining instead."""
     install(s)
-    occupy(s, "enter", limit=1500)
-    s.driver.do(*acquire(s, "enter", limit=1500))
+    occupy(s, "enter", limit=2500)
+    s.driver.do(*acquire(s, "enter", limit=2500))
     same(s.driver.do("held", s.at("enter")), True, "`held` after a wait above the time limit")
     with s.proxy.delaying("requests", "responses"):
         occupy(s, "enter")
@@ -154,10 +154,11 @@ def a_declared_grant_ends_at_its_deadline_without_a_server(s: Context) -> None:
 def a_declared_grant_that_expired_on_its_way_is_not_returned(s: Context) -> None:
     """Never count the time limit from the arrival of a response."""
     install(s)
-    with s.proxy.delaying("responses"):
-        late = s.driver.begin(*acquire(s, "enter", limit=500, **{"try": True}))
-        wait_for(lambda: nodes(s, "enter"), "the servers grant the gate")
-        occupy(s, "enter")
+    s.proxy.hold_responses()
+    late = s.driver.begin(*acquire(s, "enter", limit=500, **{"try": True}))
+    s.wait_for_result("call")
+    occupy(s, "enter")
+    s.proxy.deliver()
     same(s.driver.error(late).name in STALE + ("timeout",), True, "whether it reports a loss")
 
 

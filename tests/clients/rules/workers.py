@@ -65,9 +65,9 @@ def a_worker_retries_a_failed_item_with_backoff(s: Context) -> None:
 def a_worker_extends_its_leases(s: Context) -> None:
     """Call `queue.extend` every third of the lease while the handler runs."""
     s.connect()
-    loop = work(s, 1, lease_ms=1500)
+    loop = work(s, 1, lease_ms=3000)
     s.expect_event("entered", 1)
-    wait_for(lambda: len(calls(s, "queue.extend")) >= 4, "the lease is extended", 10)
+    wait_for(lambda: len(calls(s, "queue.extend")) >= 4, "the lease is extended", 20)
     s.driver.do("tell", 1, "return")
     wait_for(lambda: counts(s) == [0, 0], "the item is finished", 10)
     stop(s, loop)

@@ -20,22 +20,21 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (
-    SECURITY, TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Server, Session, begin,
-    copy_data, free_port, is_alive, make_folder, memory_kb, pack, refusal, rule, run, same,
+    PATIENT, SECURITY, TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Server, Session,
+    begin, copy_data, free_port, is_alive, make_folder, memory_kb, pack, refusal, rule, run, same,
     wait_for)
 
 GROWTH_KB_MAX = 8192
 TLS_CONNECTION_KB = 50  # the buffers of OpenSSL
 WAIT_S_MAX = 3.0
+STALL_CPU_MS_MAX = 850
 FAILED, USAGE, FOR_NOW = 1, 2, 75
 
 begin(140)
 random.seed(int(os.environ.get("SEED", "1")))
 print("# SEED=%s" % os.environ.get("SEED", "1"))
-# Patient followers: an election here means that the leader stood still, not that this
-# machine is busy.
-cluster = Cluster(3, "--heartbeat-ms", "100", "--election-min-ms", "700",
-                  "--election-max-ms", "1000")
+# A busy machine causes no election here. The last rule looks for shorter stalls by their CPU time.
+cluster = Cluster(3, "--heartbeat-ms", "100", *PATIENT)
 target = cluster.leader()
 target_pid = cluster.pid(target)
 address = cluster.nodes[target]
@@ -690,6 +689,9 @@ def the_server_is_the_same_process_and_in_step_with_the_others():
     bystander.join(10)
     same(cluster.pid(target), target_pid, "pid")
     cluster.wait_equal()
+    with open(os.path.join(cluster.dir, "node-%d.log" % target), errors="replace") as log:
+        slow = re.findall(r'event loop was slow" cpu_ms=(\d+)', log.read())
+    assert all(int(ms) < STALL_CPU_MS_MAX for ms in slow), slow
 
 
 run(cluster.log_tails)

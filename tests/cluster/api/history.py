@@ -9,7 +9,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import zk_client  # noqa: E402
 from secured import Secured  # noqa: E402
-from tidelock import Server, begin, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, Server, begin, refusal, rule, run, same, wait_for  # noqa: E402
 from writers import Writer, get_on, stop_all  # noqa: E402
 
 WRITES = int(os.environ.get("WRITES", 2000))
@@ -24,7 +24,7 @@ return m
 """
 
 begin(120 + WRITES // 1000)
-cluster = Secured(3, "--log-segment-bytes", "262144", "--log-keep-bytes", "1048576")
+cluster = Secured(3, "--log-segment-bytes", "262144", "--log-keep-bytes", "1048576", *PATIENT)
 cluster.add_user("web", "read,create,write,delete /app", "id /app")
 cluster.add_user("other", "read /other")
 cluster.cli("create", "/app", check=True)

@@ -11,8 +11,8 @@ from typing import Callable
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lease_holder import WATCH, LeaseHolder  # noqa: E402
 from lua_process import Lua  # noqa: E402
-from tidelock import (TIDELOCK, Cluster, Session, begin, refusal, rule, run, same,  # noqa: E402
-                      wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Session, begin, refusal, rule, run,  # noqa: E402
+                      same, wait_for)
 
 RECIPE = """
 local m = { on = { { path = '/source', react = '_copy' }, MIGRATION } }
@@ -25,7 +25,7 @@ return m
 """
 
 begin(110)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 admin = Session(cluster.addresses, timeout_ms=60000)
 
 

@@ -10,11 +10,13 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Closed, Cluster, Connection, Refused, Session, begin, refusal, rule,
+from tidelock import (PATIENT, Closed, Cluster, Connection, Refused, Session, begin, refusal, rule,
                       run, same, wait_for)
 
+SHORT_MS = 2000  # a session that is left to expire, but must outlast a stall before that
+
 begin(80)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 
 
 def others(node):
@@ -28,8 +30,11 @@ def attach(address, session):
 
 
 def exists(path):
-    with Connection(cluster.nodes[cluster.leader()]) as c:
-        return refusal(c, "stat", path) == "ok"
+    def outcome():
+        with Connection(cluster.nodes[cluster.leader()]) as c:
+            name = refusal(c, "stat", path)
+        return name != "no_quorum" and name
+    return wait_for(outcome, "a leader serves") == "ok"
 
 
 def acquire(connection, session, seq, path, **args):
@@ -89,7 +94,7 @@ def a_session_lives_on_while_it_is_renewed_whichever_leader_comes():
 def a_dead_clients_session_expires_not_before_its_time_and_all_its_nodes_go_at_once():
     watcher = Connection(cluster.addresses[0])
     watcher.call("create", "/dead", None)
-    session = Session(cluster.addresses, 1000)
+    session = Session(cluster.addresses, SHORT_MS)
     session.write("multi", [["create", "/dead/%d" % i, b"", {"ephemeral": True}]
                             for i in range(50)])
     renewed = time.monotonic()
@@ -102,8 +107,8 @@ def a_dead_clients_session_expires_not_before_its_time_and_all_its_nodes_go_at_o
         return count == 0
     wait_for(gone, "the session expires", 10)
     lived = time.monotonic() - renewed
-    assert lived >= 1.0, "expired after %.3f s" % lived
-    assert lived < 3.0, "expired after %.3f s only" % lived
+    assert lived >= SHORT_MS / 1000, "expired after %.3f s" % lived
+    assert lived < SHORT_MS / 1000 + 2, "expired after %.3f s only" % lived
     for address in cluster.addresses:
         with Connection(address) as c:
             same(refusal(c, "session.attach", session.id, session.secret),
@@ -156,7 +161,7 @@ def a_session_that_is_attached_again_is_lost_to_the_older_connection():
 
 @rule
 def a_wrong_secret_is_refused_and_renews_nothing():
-    session = Session(cluster.addresses, 1000)
+    session = Session(cluster.addresses, SHORT_MS)
     session.write("create", "/secret", b"", ephemeral=True)
     session.drop()
     wrong = bytes([session.secret[0] ^ 1]) + session.secret[1:]
@@ -244,7 +249,7 @@ def a_gap_in_seq_waits_for_what_is_missing():
 
 @rule
 def a_waiting_lock_call_moves_on_when_its_holders_session_expires():
-    holder, waiter = Session(cluster.addresses, 1000), Session(cluster.addresses, 10000, 1)
+    holder, waiter = Session(cluster.addresses, SHORT_MS), Session(cluster.addresses, 10000, 1)
     c = holder.connection
     first = c.answer(acquire(c, holder, 1, "/locks/a", delay=0))["value"]
     waiting = acquire(waiter.connection, waiter, 1, "/locks/a")
@@ -260,7 +265,7 @@ def a_waiting_lock_call_moves_on_when_its_holders_session_expires():
 
 @rule
 def a_write_guarded_by_a_stale_holder_is_refused():
-    holder, next_one = Session(cluster.addresses, 1000), Session(cluster.addresses)
+    holder, next_one = Session(cluster.addresses, SHORT_MS), Session(cluster.addresses)
     c = holder.connection
     c.call("create", "/guarded", b"0")
     grant = c.answer(acquire(c, holder, 1, "/locks/b", delay=0))["value"]
@@ -295,7 +300,7 @@ def a_waiting_lock_call_outlives_the_leader_and_is_granted_once():
     cluster.kill(leader)
     waiter.drop()
     waiter.addresses = holder.addresses = others(leader)
-    waiter.connect()
+    waiter.insist("session.renew", waiter.id)
     again = acquire(waiter.connection, waiter, 1, "/locks/c")
     holder.drop()
     holder.seq = 1

@@ -8,10 +8,10 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import Cluster, Refused, Session, begin, refusal, rule, run, same, wait_for
+from tidelock import PATIENT, Cluster, Refused, Session, begin, refusal, rule, run, same, wait_for
 
 begin(120)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 follower = cluster.connect(cluster.follower())
 
 

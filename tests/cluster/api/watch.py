@@ -12,12 +12,12 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Connection, Session, adopt, begin, refusal, rule,
+from tidelock import (PATIENT, TIDELOCK, Cluster, Connection, Session, adopt, begin, refusal, rule,
                       run, same)
 from watcher import Watcher
 
 begin(150)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 _next = iter(range(1, 10**6))
 
 

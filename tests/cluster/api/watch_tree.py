@@ -12,12 +12,12 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, memory_kb, refusal, rule,
-                      run, same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Connection, adopt, begin, memory_kb, refusal,
+                      rule, run, same, wait_for)
 from watcher import Map, Watcher
 
 begin(200)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 cluster.wait_equal()
 _next = iter(range(1, 10**6))
 
@@ -188,6 +188,26 @@ def one_that_hears_nothing_is_told_how_far_that_is_everything():
         while not w.progress or w.progress[-1] < zxid:
             w.receive()
         same(w.events, [], "events")
+
+
+@rule
+def a_connection_that_gets_events_gets_no_progress_notification():
+    top = fresh()
+    address = cluster.addresses[2]
+    with Watcher(address) as busy, Watcher(address) as idle, Connection(address) as c:
+        busy.call("watch", top, 1)
+        sent = {}  # by zxid
+        while len(idle.progress) < 2:
+            began = time.monotonic()
+            sent[c.call("set", top, b"")["zxid"]] = began
+            if len(sent) == 1:
+                idle.call("watch", top + "/else", 1)
+            idle.call("stat", top)
+            busy.call("stat", top)
+            for (name, params), (following, _) in zip(busy.told, busy.told[1:]):
+                if (name, following) == ("events", "progress"):  # only a stall allows that
+                    assert time.monotonic() - sent[params[0]] > 1, busy.told
+            del busy.told[:-1]
 
 
 def many(count, top):

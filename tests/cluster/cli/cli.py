@@ -13,13 +13,13 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, is_alive, make_folder,
+from tidelock import (PATIENT, TIDELOCK, Cluster, Connection, adopt, begin, is_alive, make_folder,
                       rule, run, same, wait_for)
 from command import (CONFLICT, FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE, USAGE,
                      answers, cli, fails, prints)
 
 begin(240)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 folder = make_folder()
 os.environ["TIDELOCK_SERVERS"] = cluster.servers
 
@@ -431,7 +431,7 @@ def a_shared_lock_excludes_only_who_wants_it_alone():
 @rule
 def a_lock_lingers_only_as_long_as_its_holder_wanted():
     """Nobody is left to end the session: it expires, and its node goes with it at once."""
-    holder = Holder("/g/delay", 1000, "--delay", "0")
+    holder = Holder("/g/delay", 3000, "--delay", "0")
     os.kill(holder.guardian(), signal.SIGSTOP)
     holder.main.kill()
     wait_for(lambda: answers("call", "lock.holder", '{"path":"/g/delay"}')["value"] is None,
@@ -493,7 +493,7 @@ def one_server_is_enough_to_know_even_when_it_dies():
 @rule
 def bench_measures_and_says_so():
     got = answers("bench", "--op", "set", "--seconds", "1", "--warmup", "0",
-                  "--clients", "2")
+                  "--clients", "2", "--rate", "100")  # an open loop waits for its operations
     print("# " + json.dumps(got))
     assert any(isinstance(v, (int, float)) and v > 0 for v in got.values()), got
 

@@ -11,12 +11,12 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, make_folder, rule,
-                      run, same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Connection, adopt, begin, make_folder, rule, run,
+                      same, wait_for)
 from command import CONFLICT, FAILED, NOT_FOUND, OK, USAGE, answers, cli, fails, prints
 
 begin(120)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 folder = make_folder()
 os.environ["TIDELOCK_SERVERS"] = cluster.servers
 
@@ -254,7 +254,7 @@ return r
     prints("heirs 0\n", "recipe", "put", file)
     prints("/crew\n", "create", "/crew")
     with cluster.connect(1) as worker:
-        session = worker.call("session.open", timeout_ms=1000)["id"]
+        session = worker.call("session.open", timeout_ms=2000)["id"]
         worker.call("create", "/crew/ann", b"", ephemeral=True, session=session, seq=1)
     wait_for(lambda: cli("get", "/gone")[0] == OK, "the worker's session has expired")
     prints("/crew/ann expired", "get", "/gone")
@@ -619,7 +619,7 @@ def candidates_lead_one_at_a_time_and_leave_the_queue_when_told():
 @rule
 def a_stopped_leader_loses_its_command_before_the_next_is_elected():
     note = "import os, time\nprint(os.getpid(), flush=True)\ntime.sleep(30)"
-    first = start("elect", "/e/s", "--session-timeout", "2000", "--delay", "0", "--",
+    first = start("elect", "/e/s", "--session-timeout", "3000", "--delay", "0", "--",
                   "/usr/bin/python3", "-c", note)
     pid = int(first.stdout.readline())
     adopt(pid)
@@ -636,7 +636,7 @@ def a_stopped_leader_loses_its_command_before_the_next_is_elected():
 @rule
 def a_leader_that_is_deposed_by_an_expired_session_is_told_to_the_observer():
     observer = start("elect", "/e/d", "--observe")
-    first = start("elect", "/e/d", "--session-timeout", "1000", "--", "sleep", "30")
+    first = start("elect", "/e/d", "--session-timeout", "3000", "--", "sleep", "30")
     assert observer.stdout.readline().endswith(" null\n")
     first.kill()
     same(observer.stdout.readline(), "none\n", "nobody leads")

@@ -2,6 +2,7 @@
 import json
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
@@ -41,20 +42,26 @@ def the_loss_of_any_node_fences_and_stops_the_command() -> None:
 
 @rule
 def a_time_limit_below_the_session_timeout_lets_the_command_start_and_stops_it() -> None:
-    status, out, _ = cli(*ACQUIRE, '{"path": "/b", "max_hold": 2000}', "--session-timeout", "60s",
+    status, out, _ = cli(*ACQUIRE, '{"path": "/b", "max_hold": 3000}', "--session-timeout", "60s",
                          "--", "sh", "-c", "echo started; exec sleep 100")
     same((status, out), (FAILED, "started\n"))
 
 
 @rule
 def wait_and_timeout_limit_the_wait() -> None:
+    def gives_up(*words: str) -> None:
+        fails(CONFLICT, "another client holds", *words, "--", "true")
+
     other.write("call", "declared.acquire", {"path": "/c"})
     other.write("call", "lock.acquire", {"path": "/d"})
     other.write("call", "election.campaign", {"path": "/e"})
     for words in ((*ACQUIRE, '{"path": "/c", "try": false}', "--wait", "0"),
-                  (*ACQUIRE, '{"path": "/c"}', "--wait", "50"),
-                  ("lock", "/d", "--timeout", "1s"), ("elect", "/e", "--timeout", "1s")):
-        fails(CONFLICT, "another client holds", *words, "--", "true")
+                  (*ACQUIRE, '{"path": "/c"}', "--wait", "50")):
+        gives_up(*words)
+    with ThreadPoolExecutor() as pool:  # --timeout also limits opening the session
+        for job in [pool.submit(gives_up, *words, "--timeout", "3s")
+                    for words in (("lock", "/d"), ("elect", "/e"))]:
+            job.result()
 
 
 @rule

@@ -11,15 +11,15 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
-from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, make_folder,  # noqa: E402
-                      rule, run, same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Connection, adopt, begin,  # noqa: E402
+                      make_folder, rule, run, same, wait_for)
 
 begin(180)
 folder = make_folder()
 os.chdir(folder)
 subprocess.run([TIDELOCK, "cert", "new", "prod"], check=True, stdout=subprocess.DEVNULL)
 os.environ["TIDELOCK_TLS"] = os.path.join(folder, "ca.pem")
-cluster = Cluster(3, "--tls", os.path.join(folder, "server.pem"), "--access", "closed")
+cluster = Cluster(3, "--tls", os.path.join(folder, "server.pem"), "--access", "closed", *PATIENT)
 
 
 def socket_of(node: int) -> str:

@@ -46,6 +46,11 @@ def completed(*words: str) -> list[str]:
     return [line.split("\t")[0] for line in lines[1:-1]]
 
 
+def found(*words: str) -> list[str]:
+    """Returns completions from the cluster. There are none if it takes over 0.7 s to respond."""
+    return list(wait_for(lambda: completed(*words), "completions of %s" % (words,), 20))
+
+
 for path in ("/app/limits/upload", "/app/limits/down load", "/apple", "/bär"):
     cli("create", path, "10MB", "--parents")
 topics = {title: [line[2:18].strip() for line in lines.splitlines()] for title, lines in
@@ -96,17 +101,17 @@ def every_command_and_flag_is_completed_and_has_its_place_in_a_manual_page() -> 
 
 @rule
 def paths_recipes_and_values_are_completed() -> None:
-    top = [path for path in completed("get", "") if path != "/tidelock"]  # a closed cluster has it
+    top = [path for path in found("get", "") if path != "/tidelock"]  # a closed cluster has it
     same(top, ["/app", "/apple", "/bär"], "the top")
-    same(completed("get", "/ap"), ["/app", "/apple"], "two")
-    same(completed("get", "/b"), ["/bär"], "one")
-    same(completed("set", "/app/limits", "x", "--guard", "/app/"), ["/app/limits"], "of a flag")
-    same(completed("get", "/app/limits"), ["/app/limits/down load", "/app/limits/upload"],
+    same(found("get", "/ap"), ["/app", "/apple"], "two")
+    same(found("get", "/b"), ["/bär"], "one")
+    same(found("set", "/app/limits", "x", "--guard", "/app/"), ["/app/limits"], "of a flag")
+    same(found("get", "/app/limits"), ["/app/limits/down load", "/app/limits/upload"],
          "a whole one goes on")
     same(completed("get", "/none/"), [], "below a node that is not there")
     same(completed("get", "app"), [], "no path")
-    same(completed("call", "lock.rel"), ["lock.release"], "a function")
-    assert "lock" in completed("recipe", "show", "l"), "a recipe"
+    same(found("call", "lock.rel"), ["lock.release"], "a function")
+    assert "lock" in found("recipe", "show", "l"), "a recipe"
     same(completed("get", "/app", "--output="), ["--output=json", "--output=plain"], "a value")
     same(cli("completion", "fish", "--", "lock", "/l", "--", "s"), "programs\n", "a program")
     same(cli("completion", "fish", "--", "set", "/a", "--file", ""), "files\n", "a file")
@@ -133,17 +138,22 @@ def in_bash(*words: str) -> str:
         """ % (shlex.quote(" ".join(words)), line, len(words) - 1))[1]
 
 
+def with_path(complete: Callable[..., object], *words: str) -> object:
+    """The first result for which the cluster has responded in time, as in found()."""
+    return wait_for(lambda: "/app" in str(got := complete(*words)) and got, "a path", 20)
+
+
 @rule
 def bash_zsh_and_fish_understand_it() -> None:
-    same(in_bash("tidelock", "get", "/ap"), "/app|/apple|", "bash")
-    same(in_bash("tidelock", "get", "/app/limits/d"), "/app/limits/down\\ load|", "bash, a blank")
+    for word, want in (("/ap", "/app|/apple|"), ("/app/limits/d", "/app/limits/down\\ load|")):
+        same(with_path(in_bash, "tidelock", "get", word), want, "bash")
     if not (shutil.which("fish") and shutil.which("zsh")):
         raise Skip("fish or zsh is not installed: sh .ci/packages ci")
-    same(execute("fish", "--no-config", "-c", "tidelock completion fish | source; "
-                 "complete -C 'tidelock get /ap'"), (0, "/app\n/apple\n", ""), "fish")
-    same(execute("zsh", "-f", "-c", "compdef() { }; source <(tidelock completion zsh); "
-                 "compadd() { print -l $found }; words=(tidelock get /ap); CURRENT=3; "
-                 "PREFIX=/ap; _tidelock"), (0, "/app\n/apple\n", ""), "zsh")
+    same(with_path(execute, "fish", "--no-config", "-c", "tidelock completion fish | source; "
+                   "complete -C 'tidelock get /ap'"), (0, "/app\n/apple\n", ""), "fish")
+    same(with_path(execute, "zsh", "-f", "-c", "compdef() { }; source <(tidelock completion zsh); "
+                   "compadd() { print -l $found }; words=(tidelock get /ap); CURRENT=3; "
+                   "PREFIX=/ap; _tidelock"), (0, "/app\n/apple\n", ""), "zsh")
 
 
 @rule

@@ -584,7 +584,7 @@ end)
 rule("reads_of_any_need_no_majority", function()
   raises("reads", tidelock.connect, { reads = "fast" })
   local c <close> = assert(tidelock.connect { reads = "any" })
-  local strong <close> = assert(tidelock.connect { timeout_ms = 500 })
+  local strong <close> = assert(tidelock.connect { timeout_ms = 2000 })
   assert(c:create("/t/any", "there", { parents = true }))
   do -- the server that will be left has it, once it has answered a strong read
     local left <close> = assert(tidelock.connect {
@@ -624,11 +624,14 @@ end)
 rule("containers_and_ttls_are_asked_for_and_a_touch_renews", function()
   local c <close> = connect()
   assert(c:create("/many/c", nil, { parents = true, container = true }))
-  assert(c:create("/many/c/t", "x", { ttl_ms = 200 }))
+  assert(c:create("/many/c/t", "x", { ttl_ms = 2500 }))
   same(assert(c:stat("/many/c")).container, 1)
-  same(assert(c:touch("/many/c/t")).ttl, 200)
+  same(assert(c:touch("/many/c/t")).ttl, 2500)
   local err
-  repeat _, err = c:stat("/many/c/t") until err
+  repeat
+    c:sleep(20)
+    _, err = c:stat("/many/c/t")
+  until err
   same(err.code, "no_node")
   fails("no_node", c:stat("/many/c"))
 end)
@@ -765,13 +768,13 @@ end)
 -- Without servers for longer than it lives, a session is over. One of them was killed before.
 local function outlive(c)
   for node = 1, 3 do pcall(dev, "pause", node) end
-  repeat local state <const> = c:session() until state == "over"
+  while c:session() ~= "over" do os.execute("sleep 0.05") end
   for node = 1, 3 do pcall(dev, "resume", node) end
 end
 
 rule("who_follows_needs_no_session_and_does_not_end_with_one", function()
   local plain <close> = connect()
-  local dying <close> = assert(tidelock.connect { session = 1000, timeout_ms = 30000, reopen_session = false })
+  local dying <close> = assert(tidelock.connect { session = 3000, timeout_ms = 30000, reopen_session = false })
   local config <const> = plain:config("/t/followed")
   assert(config:put("one"))
   local follow <const> = dying:config("/t/followed"):follow()

@@ -135,8 +135,8 @@ rule("a blocking worker retries, and extends the lease of a busy handler", funct
     attempts[#attempts + 1] = claim.attempts
     if claim.attempts == 1 then return nil, "not yet" end
     scope:cancel()
-    assert(os.execute("sleep 2") and claim:held())
-  end, { scope = scope, lease_ms = 1500, retry_delay_ms = 1 })) == "cancelled")
+    assert(os.execute("sleep 3.5") and claim:held())
+  end, { scope = scope, lease_ms = 3000, retry_delay_ms = 1 })) == "cancelled")
   assert(table.concat(attempts, " ") == "1 2" and jobs:size() == 0 and #jobs:dead_letters() == 0)
 end)
 

@@ -11,14 +11,14 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
-from tidelock import BIN, TIDELOCK, Cluster, begin, rule, run, same, wait_for
+from tidelock import BIN, PATIENT, TIDELOCK, Cluster, begin, rule, run, same, wait_for
 
 BUILD = os.environ["TIDELOCK_BUILD"]
 EXAMPLES = os.path.join(HERE, "../../../examples")
 LIMIT = 40
 
 begin(150)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 environment = dict(os.environ, TIDELOCK_SERVERS=cluster.servers,
                    PATH=BIN + os.pathsep + os.environ["PATH"],
                    LUA_CPATH=os.path.join(BUILD, "lua", "?.so"))

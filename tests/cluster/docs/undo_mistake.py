@@ -15,11 +15,12 @@ from typing import Any, Dict, List
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import BIN, adopt, begin, make_folder, rule, run, same, wait_for  # noqa: E402
+from tidelock import (BIN, PATIENT, adopt, begin, make_folder, rule, run, same,  # noqa: E402
+                      wait_for)
 
 begin(300)
 ARCHIVE, BACKUPS = make_folder(), make_folder()
-cluster = Secured(3, "--archive", ARCHIVE)
+cluster = Secured(3, "--archive", ARCHIVE, *PATIENT)
 os.chdir(cluster.folder)
 cluster.add_user("web", "read,create,write,delete /apps/web", "lock /apps/web", "id /apps/web",
                  "lock /locks/web")

@@ -134,9 +134,9 @@ def the_log_says_once_that_nobody_leads():
 
 @rule
 def a_command_with_a_short_time_limit_ends_in_it():
-    status, text, took = cli("set", "/m", "x", timeout_ms=300)
+    status, text, took = cli("set", "/m", "x", timeout_ms=900)  # below the wait for a quorum
     same(status, 7, "exit status (%s)" % text)
-    assert took < 1.5, "it took %.1f s" % took
+    assert took < 2.1, "it took %.1f s" % took
 
 
 @rule

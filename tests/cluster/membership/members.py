@@ -295,7 +295,7 @@ def replace_waits_for_the_new_one_and_removes_the_old():
          {new}, "the two")
     wait_gone(old)
     get_on(writers, STEPS)
-    done = tidelock("member", "replace", str(new), "--timeout", "500")
+    done = tidelock("member", "replace", str(new), "--timeout", "2000")
     same(done.returncode, 4, "exit status when nobody joins")
     assert "no new server is joining" in done.stderr, done.stderr
 

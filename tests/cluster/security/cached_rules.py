@@ -9,12 +9,12 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (Connection, Server, begin, free_port, make_folder, refusal,  # noqa: E402
-                      rule, run, same, wait_for)
+from tidelock import (PATIENT, Connection, Server, begin, free_port, make_folder,  # noqa: E402
+                      refusal, rule, run, same, wait_for)
 
 begin(120)
 USERS = "/tidelock/access/users/"
-cluster = Secured(3, "--log-segment-bytes", "262144", "--log-keep-bytes", "1048576")
+cluster = Secured(3, "--log-segment-bytes", "262144", "--log-keep-bytes", "1048576", *PATIENT)
 root = cluster.root(cluster.leader())
 root.call("multi", [["create", path, b""] for path in ("/a", "/b")])
 

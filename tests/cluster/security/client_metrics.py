@@ -26,7 +26,7 @@ def only_a_refused_key_is_counted():
 @rule
 def only_a_session_that_expires_is_counted():
     cluster.cli("create", "/closes-its-session", check=True)
-    Session([cluster.socket_of(0)], 1000).write("create", "/silent", b"")
+    Session([cluster.socket_of(0)], 1000)
     wait_for(lambda: cluster.metric("sessions") == 0, "the session expires")
     same(cluster.metric("sessions_expired_total"), 1)
 

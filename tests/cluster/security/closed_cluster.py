@@ -6,7 +6,7 @@ from typing import List, Optional
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (Connection, Refused, Server, begin, free_port,  # noqa: E402
+from tidelock import (PATIENT, Connection, Refused, Server, begin, free_port,  # noqa: E402
                       make_folder, rule, run, same, wait_for, wait_reads)
 
 MODE = "/tidelock/access/mode"
@@ -14,7 +14,7 @@ REFUSAL = "set `tls` and `access = closed`"
 
 begin(180)
 os.environ["TIDELOCK_DEV"] = "1"  # the log then begins at slot 1, and a new member replays it
-cluster = Secured(3)
+cluster = Secured(3, *PATIENT)
 del os.environ["TIDELOCK_DEV"]
 TLS = ["--tls", os.path.join(cluster.folder, "server.pem")]
 

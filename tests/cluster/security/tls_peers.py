@@ -113,17 +113,18 @@ class Writer:
         same(len([n for n in names if n.startswith(self.name)]), self.count, "the writes")
 
 
-def shake(port: int, pem: Optional[str]) -> str:
-    """Connects to the peer port as a server would, and returns "ok" or the error."""
+def shake(port: int, pem: Optional[str], wait_s: float = 20) -> str:
+    """Connects to the peer port as a server would, and returns the error, or "ok" if there is none
+    within `wait_s` after the handshake."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     if pem:
         context.load_cert_chain(pem)
     try:
-        with socket.create_connection(("127.0.0.1", port), 5) as plain:
-            plain.settimeout(1)
+        with socket.create_connection(("127.0.0.1", port), 20) as plain:
             with context.wrap_socket(plain) as sealed:
                 same(sealed.version(), "TLSv1.3", "what is spoken")
+                sealed.settimeout(wait_s)
                 return "ended" if sealed.recv(1) == b"" else "answered"
     except socket.timeout:
         return "ok"  # it waits for the hello
@@ -147,7 +148,7 @@ def a_running_cluster_moves_to_tls_while_a_client_writes() -> None:
     for node in peers:
         restart(node, "--tls", first, "--access", "open")
     writer.end()
-    same(shake(peers[1], first), "ok", "a server of the cluster")
+    same(shake(peers[1], first, 1), "ok", "a server of the cluster")
 
 
 @rule
@@ -204,7 +205,7 @@ def a_new_ca_takes_the_old_ones_place_without_a_restart() -> None:
         replace(text)
         all_say_again(answer, before)
     writer.end()
-    same(shake(peers[1], second), "ok", "a server with the new file")
+    same(shake(peers[1], second, 1), "ok", "a server with the new file")
     same(shake(peers[1], first), "TLSV1_ALERT_UNKNOWN_CA", "a server with the old file")
 
 

@@ -8,8 +8,8 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Cluster, Refused, Skip, begin, memory_kb, refusal, rule,  # noqa: E402
-                      run, same, wait_for)
+from tidelock import (PATIENT, Cluster, Refused, Skip, begin, memory_kb, refusal,  # noqa: E402
+                      rule, run, same, wait_for)
 
 ROUNDS, CALLS, CALL_BYTES, GAP_BYTES, PATH_BYTES = 30, 20, 600000, 960, 916
 GROWTH_KB_MAX = 128 << 10
@@ -42,7 +42,7 @@ class Caller:
 
 @rule
 def memory_between_watches_is_returned():
-    cluster = Cluster(3)
+    cluster = Cluster(3, *PATIENT)
     follower = cluster.follower()  # the leader's other allocations would fill the gaps
     pid = cluster.pid(follower)
     with open("/proc/%d/maps" % pid, encoding="utf-8") as maps:

@@ -11,13 +11,13 @@ import time
 from typing import Any, Dict
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Cluster, Connection, Session, begin, rule, run, same)  # noqa: E402
+from tidelock import PATIENT, Cluster, Connection, Session, begin, rule, run, same  # noqa: E402
 
 NODES = 100
 LATER_S = 13  # the state is flushed every 10 s
 
 begin(100)
-cluster = Cluster(3, "--cache-bytes", str(1 << 20))
+cluster = Cluster(3, "--cache-bytes", str(1 << 20), *PATIENT)
 Tree = Dict[str, Any]
 
 

@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import (CONFLICT, FAILED, NOT_PERMITTED, OK, UNREACHABLE, USAGE, cli,  # noqa: E402
@@ -76,8 +77,8 @@ def it_waits_for_the_restart_of_another_server():
 def it_restarts_nothing_if_the_other_restart_outlasts_its_timeout():
     restart = Restart()
     restart.cluster.errors["create"] = ["node_exists"] * 1000
-    same(cli(*restart.words("--timeout", "300"))[0], CONFLICT, "the exit status")
-    assert len(restart.cluster.received("create")) <= 4, "it does not pause between attempts"
+    same(cli(*restart.words("--timeout", "2000"))[0], CONFLICT, "the exit status")
+    assert len(restart.cluster.received("create")) <= 12, "it does not pause between attempts"
     assert not restart.has_run()
 
 
@@ -86,9 +87,13 @@ def it_restarts_nothing_if_the_other_servers_are_no_quorum():
     down, leaderless, alone = Restart(), Restart(), Restart(1)
     down.cluster[3].stop()
     leaderless.cluster.set(role="follower", leader=0)
-    for restart in (down, leaderless, alone):
-        fails(NO_QUORUM, "without a quorum", *restart.words("--timeout", "300"))
+
+    def is_refused(restart):
+        fails(NO_QUORUM, "without a quorum", *restart.words("--timeout", "2000"))
         assert not restart.has_run()
+
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(is_refused, (down, leaderless, alone)))
 
 
 @rule
@@ -153,7 +158,7 @@ def a_server_that_rejects_the_client_is_not_mistaken_for_one_that_is_down():
              (NOT_PERMITTED, True, False), error)
     restart = Restart()
     restart.cluster[1].rejection = "not_permitted"
-    fails(NOT_PERMITTED, restart.cluster[1].address, *restart.words("--timeout", "100"))
+    fails(NOT_PERMITTED, restart.cluster[1].address, *restart.words("--timeout", "2000"))
     restart = Restart()
     restart.cluster[3].rejection = "not_permitted"
     same(cli(*restart.words())[0], OK, "the exit status if only a follower rejects it")

@@ -97,8 +97,8 @@ def finish_retries_temporary_errors_until_its_timeout():
     same(requested(cluster), [(1, 2)] * 3, "the requests")
     cluster.set(level=1)
     cluster.errors["upgrade"] = ["not_all_ready"] * 1000
-    assert "not_all_ready" in upgrade(cluster, "finish", "--timeout", "600")[2]
-    assert len(requested(cluster)) < 20, "it does not pause between requests"
+    assert "not_all_ready" in upgrade(cluster, "finish", "--timeout", "2000")[2]
+    assert len(requested(cluster)) < 48, "it does not pause between requests"
 
 
 @rule
@@ -124,8 +124,8 @@ def a_leader_that_does_not_support_the_level_gets_no_request():
 def only_status_works_without_a_leader_and_nothing_without_a_server():
     cluster = ScriptedCluster(1, leader=0, role="follower", level_newest=2)
     same(upgrade(cluster, "status")[0], OK, "the exit status")
-    flags = ("--servers", cluster.addresses, "--timeout", "100")
-    fails(NO_QUORUM, "the cluster has no leader", "upgrade", "finish", *flags)
+    flags = ("--servers", cluster.addresses)
+    fails(NO_QUORUM, "the cluster has no leader", "upgrade", "finish", *flags, "--timeout", "100")
     cluster[1].stop()
     for verb in ("status", "finish"):
         fails(UNREACHABLE, "refused", "upgrade", verb, *flags)
