@@ -260,10 +260,8 @@ function rwlock.cancel(tx, args, name)
 end
 
 local function count_lost(tx, readers)
-  local lost = 0
-  if tx:count(readers) > COUNTED_MAX then return lost end
-  for _, holds in tx:each(readers) do lost = lost + (holds and 0 or 1) end
-  return lost
+  if tx:count(readers) > COUNTED_MAX then return 0 end
+  return (select(2, tx:count_holders(readers)))
 end
 
 rwlock.about.state = {

@@ -65,10 +65,7 @@ local function count_holders(tx, path)
   local holders <const>, sum <const> = path .. "/holders", used(tx, path)
   local all <const>, deleted <const> = tx:count(holders), select(3, tx:delay(holders)) or 0
   if all > COUNTED_MAX then return all, sum, deleted end
-  local count, held = 0, 0
-  for _, weight in tx:each(holders) do
-    if weight then count, held = count + 1, held + (math.tointeger(tonumber(weight)) or 1) end
-  end
+  local count <const>, _ <const>, held <const> = tx:count_holders(holders)
   if count == all then return all, sum, deleted end
   return count, held, math.max(deleted, sum - held + deleted) -- the sum can overflow
 end

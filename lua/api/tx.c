@@ -659,7 +659,8 @@ static const luaL_Reg METHODS[] = {
     { "revoke", tx_object_revoke },       { "remaining", tx_object_remaining },
     { "take_turn", tx_object_take_turn }, { "claim", tx_object_claim },
     { "overdraft", tx_object_overdraft }, { "free_number", tx_object_free_number },
-    { "delay", tx_object_delay },         { NULL, NULL },
+    { "delay", tx_object_delay },         { "count_holders", tx_object_count_holders },
+    { NULL, NULL },
 };
 
 /* Upvalues: the object, the function. */

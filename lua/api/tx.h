@@ -32,6 +32,8 @@
  *
  *     tx:granted(path, token [, name])  path of the ephemeral node that `token` names: `path`
  *                          itself, or a child of it, or of path/name; or nil
+ *     tx:count_holders(path)  how many children have data, how many have null data, and the sum of
+ *                          their data as integers; other data counts as 1
  *     tx:delay(path)       milliseconds until `path` may be granted again, after a node with
  *                          `linger` was deleted there by another session, and the path of the node
  *                          that records this delay; or nil. For a directory of lock_delay.h, also

@@ -74,5 +74,6 @@ int tx_object_lease(lua_State *L);   /* in tx_lease.c */
 int tx_object_require_level(lua_State *L); /* in tx_lease.c */
 int tx_object_page(lua_State *L);    /* in tx_page.c */
 int tx_object_free_number(lua_State *L); /* in tx_free_number.c */
+int tx_object_count_holders(lua_State *L); /* in tx_count_holders.c */
 
 #endif

@@ -120,6 +120,22 @@ test("an expired holder keeps exactly its weight from others, and is no holder",
   waits_for(t, permits(t:session(), 1), 5000)
 end)
 
+test("an expired reader is not counted among the readers", function(t)
+  local live <const>, dead <const> = t:session(), t:session(2000)
+  for _ = 1, 2 do live:call("rwlock.read", { path = "/g" }) end
+  expire(t, dead, dead:call("rwlock.read", { path = "/g" }).path)
+  t:equal(state(t, "rwlock"), { readers = 2, resting = true, waiting = 0 })
+end)
+
+test("tx:count_holders separates null data from weights, and a non-integer weighs 1", function(t)
+  t:equal(t:call("delay.count", { path = "/d" }), { 0, 0, 0 })
+  t:create("/d")
+  t:create("/d/lost")
+  for i, data in ipairs { "1", "20", "300.0", "", "x", "2.5", "7\0" } do t:create("/d/" .. i, data) end
+  t:create("/d/1/deeper", "4000")
+  t:equal(t:call("delay.count", { path = "/d" }), { 7, 1, 325 })
+end)
+
 test("deleted permits add up, and leave the other permits available", function(t)
   for _ = 1, 3 do t:delete(permits(t:session(), 1):value().path) end
   t:ok(not permits(t:session(), 7):waits())

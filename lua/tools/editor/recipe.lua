@@ -185,6 +185,13 @@ function tx:lease(path) end
 ---@return integer? weight
 function tx:delay(path) end
 
+--- The numbers of children with and without data, and the sum of their data. A non-integer counts as 1.
+---@param path string
+---@return integer held
+---@return integer lost
+---@return integer weight
+function tx:count_holders(path) end
+
 ---@class tidelock.Grant
 ---@field path string
 ---@field token integer

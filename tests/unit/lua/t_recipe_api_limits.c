@@ -87,6 +87,9 @@ static void each_function_costs_fuel_for_what_it_reads(void)
         { "tx:granted('/d', 1)", "tx:granted('/d/1', 1)", 20 * 24 },
         { "tx:granted('/e', 1)", "tx:granted('/d', 1)", 20 * 12 },
         { "tx:delay('/d')", "", 12 },
+        { "tx:count_holders('/d')", "tx:count_holders('/d/1')", 20 * 42 },
+        { "tx:count_holders('/long')", "", 5000 },
+        { "tx:free_number('/n')", "tx:free_number('/d')", 20 * 12 },
         { "tx:later(1, '_t')", "", 150 },
         { "tx:reserve('/d/1', 'x', 'y')", "tx:reserve('/d/1')", 24 },
         { "tx:reserve('/d/holder')", "tx:reserve('/d/hodler')", 12 },
@@ -99,7 +102,9 @@ static void each_function_costs_fuel_for_what_it_reads(void)
 
     begin();
     STR(run("for i = 1, 20 do tx:create('/d/' .. i, nil, { parents = true }) "
-            "tx:create('/e/' .. i, nil, { parents = true, ephemeral = true }) end"),
+            "tx:create(('/n/%010d'):format(i - 1), nil, { parents = true }) "
+            "tx:create('/e/' .. i, nil, { parents = true, ephemeral = true }) end "
+            "tx:create('/n/z') tx:create('/long/1', ('9'):rep(10000), { parents = true })"),
         "null");
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
         long fuel[2];

@@ -243,6 +243,7 @@ static void a_recipe_sees_the_children_behind_deleted_ones(void)
     compare(&(struct seeks){
         .body = "tx:create('/d/a') tx:delete('/d/z') return tx:last('/d')" });
     compare(&(struct seeks){ .body = "for name in tx:each('/d') do return name end" });
+    compare(&(struct seeks){ .body = "return { tx:count_holders('/d') }" });
     compare(&(struct seeks){ .body = "return tx:owned('/d')", .options = EPHEMERAL });
 }
 
