@@ -202,7 +202,7 @@ function partitions.state(tx, args)
   local count <const>, owned = count_of(tx, args.path), 0
   if not count then return nil end
   for n = 0, count - 1 do
-    local holder <const> = tx:stat(("%s/%d/holder"):format(args.path, n))
+    local holder <const> = tx:stat(args.path .. "/" .. n .. "/holder")
     if holder and holder.ephemeralOwner ~= 0 then owned = owned + 1 end
   end
   return { count = count, workers = tx:count(args.path .. "/workers"), owned = owned }

@@ -10,15 +10,19 @@
 
 #include "core/tree/path.h"
 
-enum { DIGITS = 10 };
+enum {
+    DIGITS = 10,
+    LOOKUPS_PAID = 16, /* lookups are charged in batches of this size */
+};
 
-/* Puts the path of the child with this number into run->name. */
+/* Puts the path of the child with this number into run->name, and its key into run->other. */
 static void name_child(struct tx_run *run, struct bytes directory, uint64_t number)
 {
     char name[24];
 
     snprintf(name, sizeof name, "%0*" PRIu64, DIGITS, number);
     path_join(&run->name, directory, bytes_str(name));
+    node_key(&run->other, buf_bytes(&run->name));
 }
 
 /* No run has the fuel to overflow the digits. */
@@ -31,15 +35,18 @@ static void increment(struct buf *path)
 }
 
 /* As in a listing, a child that a rule hides does not count. */
-static bool child_exists(lua_State *L, struct tx_run *run)
+static bool child_exists(const struct tx_run *run)
 {
-    const struct bytes path = buf_bytes(&run->name);
-    struct node n;
+    struct bytes cell;
 
-    tx_charge_read(L, run, TX_READ_FUEL);
-    tx_charge_path(L, path.len);
-    return node_find(&run->tx->over.view, path, &n) &&
-           permission_holds(run->tx->who, PERMISSION_READ, path);
+    return kv_get(&run->tx->over.view, buf_bytes(&run->other), &cell) &&
+           permission_holds(run->tx->who, PERMISSION_READ, buf_bytes(&run->name));
+}
+
+static void charge_lookups(lua_State *L, struct tx_run *run, uint64_t count)
+{
+    tx_charge_read(L, run, count * TX_READ_FUEL);
+    while (count-- > 0) tx_charge_path(L, run->name.len);
 }
 
 static bool has_no_gap(lua_State *L, struct tx_run *run, struct bytes directory,
@@ -47,22 +54,34 @@ static bool has_no_gap(lua_State *L, struct tx_run *run, struct bytes directory,
 {
     name_child(run, directory, count - 1);
     tx_charge_read(L, run, TX_SEEK_FUEL);
-    return child_exists(L, run) &&
+    charge_lookups(L, run, 1);
+    return child_exists(run) &&
            !tx_child_next(run->tx, directory, path_name(buf_bytes(&run->name)), KV_FORWARD,
                           &run->other);
 }
 
-static uint64_t find_free(lua_State *L, struct tx_run *run, struct bytes directory)
+static uint64_t find_gap(lua_State *L, struct tx_run *run, struct bytes directory)
 {
     uint64_t number = 0;
+
+    name_child(run, directory, 0);
+    while (child_exists(run)) {
+        if (++number % LOOKUPS_PAID == 0) charge_lookups(L, run, LOOKUPS_PAID);
+        increment(&run->name);
+        increment(&run->other);
+    }
+    charge_lookups(L, run, number % LOOKUPS_PAID + 1);
+    return number;
+}
+
+static uint64_t find_free(lua_State *L, struct tx_run *run, struct bytes directory)
+{
     struct node n;
 
     tx_charge_read(L, run, TX_READ_FUEL);
     if (!tx_read(run->tx, directory, &n) || n.children == 0) return 0;
     if (has_no_gap(L, run, directory, n.children)) return n.children;
-    for (name_child(run, directory, 0); child_exists(L, run); increment(&run->name))
-        number++;
-    return number;
+    return find_gap(L, run, directory);
 }
 
 int tx_object_free_number(lua_State *L)

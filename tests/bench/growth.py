@@ -444,7 +444,6 @@ def own_partition(s: Scene, _: int) -> None:
 @case(
     "partitions and workers",
     {
-        **queries("partitions.state"),
         "partitions.assigned": lambda s, i: s.call("partitions.assigned", member=s.kept["token"]),
         "partitions.acquire + delete": own_partition,
         "partitions.join + delete": lambda s, i: s.c.write(
@@ -456,6 +455,14 @@ def partitions(s: Scene) -> None:
     s.kept = s.call("partitions.join", count=s.n).value()
     for _ in range(s.n - 1):
         s.call("partitions.join", count=s.n)
+
+
+# Each partition is a lock of its own, which the summary has to read.
+@case("owned partitions, per partition", queries("partitions.state"), per_unit=True)
+def owned_partitions(s: Scene) -> None:
+    member = s.call("partitions.join", count=s.n).value()["token"]
+    for partition in range(s.n):
+        s.call("partitions.acquire", member=member, partition=partition, delay=0)
 
 
 # --- waiting for a number ---
