@@ -300,7 +300,7 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
                        struct bytes source, struct script_result *out)
 {
     recipe_state_close(s);
-    if (sandbox_open(&s->sandbox, h->budget) != 0) {
+    if (sandbox_open_for(&s->sandbox, h->budget, source.len) != 0) {
         end_with(out, ERR_OVER_BUDGET,
                  BYTES_LIT("the Lua interpreter cannot start within the resource budget "
                            "for recipes"));

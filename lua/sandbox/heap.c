@@ -41,7 +41,7 @@ static void *shelf_cut(struct heap *h, size_t size)
     const size_t room = (size + HEAP_STEP - 1) / HEAP_STEP * HEAP_STEP;
 
     if (h->is_kept || HEAP_SMALL_MAX == 0) return NULL;
-    if (s->base == NULL && s->before + room <= BEFORE_SHELF_BYTES) {
+    if (s->base == NULL && !s->takes_all && s->before + room <= BEFORE_SHELF_BYTES) {
         s->before += room;
         return NULL;
     }

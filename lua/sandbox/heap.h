@@ -49,6 +49,7 @@ struct heap_shelf {
     uint8_t *base; /* NULL: not asked for yet */
     size_t used;
     size_t before; /* bytes that were asked for before it began */
+    bool takes_all; /* set it before the first block of a state that will be large */
     bool is_frozen; /* it is put back by the page */
     struct heap_pages pages;
 };

@@ -589,10 +589,18 @@ static int set_up(lua_State *L)
 
 int sandbox_open(struct sandbox *s, struct sandbox_budget budget)
 {
+    return sandbox_open_for(s, budget, 0);
+}
+
+int sandbox_open_for(struct sandbox *s, struct sandbox_budget budget, size_t source_bytes)
+{
+    enum { LARGE_SOURCE_BYTES = 64 << 10 };
+
     *s = (struct sandbox){ .budget = budget,
                            .memory_limit = budget.memory_max,
                            .stall_ns_max = stall_ns_of(&budget) };
     heap_init(&s->heap);
+    s->heap.shelf.takes_all = source_bytes > LARGE_SOURCE_BYTES;
     if (!open_state(s)) {
         heap_fini(&s->heap);
         return ERR_OVER_BUDGET;

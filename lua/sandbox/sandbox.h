@@ -88,6 +88,8 @@ struct sandbox {
 /* The sandbox must not move while open: its state points to it. ERR_OVER_BUDGET when the
  * budget is too small for an empty state. */
 int sandbox_open(struct sandbox *s, struct sandbox_budget budget);
+/* The same for a source of this size. For a large one, no part of the state is copied after every run. */
+int sandbox_open_for(struct sandbox *s, struct sandbox_budget budget, size_t source_bytes);
 void sandbox_close(struct sandbox *s); /* also when not open */
 
 /* Remembers the state as it is, once; puts it back, also after the end of a budget. No call

@@ -184,6 +184,19 @@ static void long_free_stretches_are_not_copied(void)
     check_restores();
 }
 
+/* The address sanitizer's build has no shelf. */
+static void a_heap_that_is_large_from_the_start_is_restored_only_by_the_page(void)
+{
+    heap_init(&heap);
+    heap.shelf.takes_all = true;
+    memset(blocks, 0, sizeof blocks);
+    OK(storm());
+    memset(heap_alloc(&heap, 1 << 20), 7, 1 << 20);
+    heap_keep(&heap);
+    OK(HEAP_SMALL_MAX == 0 || heap.copy_len == 0);
+    check_restores();
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(1));
@@ -192,5 +205,6 @@ int main(void)
     TEST(long_free_stretches_are_not_copied);
     TEST(much_is_put_back_too);
     TEST(pages_are_put_back_whether_they_are_kept_or_dropped);
+    TEST(a_heap_that_is_large_from_the_start_is_restored_only_by_the_page);
     return tap_done();
 }

@@ -48,6 +48,25 @@ static void a_recipe_answers_with_a_value(void)
     bench_fini(&b);
 }
 
+static void a_large_recipe_forgets_what_its_runs_write(void)
+{
+    struct buf source = { 0 };
+
+    fresh();
+    buf_printf(&source, "local t = { ");
+    for (int i = 1; i <= 8000; i++) buf_printf(&source, "k%d = %d, ", i, i);
+    buf_printf(&source, "} return { add = function(_, n) for i = 1, n do "
+                        "t['k' .. i] = (t['k' .. i] or 0) + 1 end return t.k1 + t.k8000 end }");
+    bench_recipe_put(&b, "r", buf_bytes(&source));
+    for (int i = 0; i < 3; i++) STR(call("r.add", "1"), "8002");
+    STR(call("r.add", "300"), "8002");
+    STR(call("r.add", "0"), "8001");
+    OK(has(call("r.add", "100000000"), "over_budget: "));
+    STR(call("r.add", "0"), "8001");
+    buf_fini(&source);
+    bench_fini(&b);
+}
+
 static void an_unknown_recipe_or_function_is_refused_by_name(void)
 {
     fresh();
@@ -531,6 +550,7 @@ static void fuel_may_end_at_any_place(void)
 int main(void)
 {
     TEST(a_recipe_answers_with_a_value);
+    TEST(a_large_recipe_forgets_what_its_runs_write);
     TEST(an_unknown_recipe_or_function_is_refused_by_name);
     TEST(a_new_version_is_used_at_once);
     TEST(a_shipped_recipe_can_be_replaced);
