@@ -10,7 +10,8 @@ import "context"
 // released whether or not the transaction succeeds, and never before the transaction is decided. If
 // ctx is done first, the release continues in the background. The release cancels a context that derives
 // from the grant's, so only the deadline of such a context limits the wait. [Grant.Release] and
-// [Grant.Do] report an error of the release itself.
+// [Grant.Do] report an error of the release itself. Later writes of the grant's task fail with
+// [ErrGuardFailed].
 //
 // A claim, or a grant that this client has not acquired, fails with [ErrBadParams], and is not released.
 func Releasing(g *Grant) Option {
@@ -36,6 +37,9 @@ func (c *Client) commitAndRelease(ctx context.Context, grants []*Grant, args []a
 		err = ctx.Err()
 	}
 	if err != nil {
+		c.mu.Lock()
+		g.releaseAfterWrite(scopeOf(ctx))
+		c.mu.Unlock()
 		g.ReleaseContext(ctx)
 		return nil, err
 	}
@@ -54,13 +58,23 @@ func (g *Grant) awaitLastWrite(ctx context.Context, r *request) (Map, error) {
 	r.deadline, _ = ctx.Deadline()
 	c.mu.Lock()
 	err := g.submitIfHeld(r)
-	g.releaseFor(caller, g.kind.release)
+	g.releaseAfterWrite(caller)
 	c.mu.Unlock()
 	defer g.ReleaseContext(ctx)
 	if err != nil {
 		return nil, r.explain(err)
 	}
 	return c.await(ctx, r)
+}
+
+// releaseAfterWrite lifts no guard, so the later writes of the grant's tasks fail. It requires the
+// client's mutex.
+func (g *Grant) releaseAfterWrite(caller *scope) {
+	wasHeld := g.held()
+	g.releaseFor(caller, g.kind.release)
+	for _, s := range g.scopes {
+		s.lifted = s.lifted && !wasHeld
+	}
 }
 
 // submitIfHeld does not rely on the guard, because a released re-entrant grant shares its node and its

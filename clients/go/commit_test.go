@@ -27,6 +27,22 @@ func TestACommitWritesAndReleasesWithoutALoss(t *testing.T) {
 	equal(t, string(must(c.Get(ctx, path)).Data), "done")
 }
 
+func TestATaskCannotWriteAfterItsCommit(t *testing.T) {
+	ctx, c, path := begin(t)
+	must(c.Create(ctx, path, nil))
+	for _, last := range []struct {
+		path string
+		data any
+		want error
+	}{{path, "", nil}, {path + "-missing", "", tidelock.ErrNoNode}, {path, struct{}{}, tidelock.ErrBadParams}} {
+		expect(t, c.Mutex(path+"-lock").Do(ctx, func(taskCtx context.Context, lock *tidelock.Grant) error {
+			expect(t, errorOf(commit(taskCtx, c, lock, "set", last.path, last.data)), last.want)
+			expect(t, errorOf(c.Set(taskCtx, path, "late")), tidelock.ErrGuardFailed)
+			return nil
+		}), nil)
+	}
+}
+
 func TestACommitDoesNotGiveAClaimBack(t *testing.T) {
 	ctx, c, path := begin(t)
 	queue := c.Queue(path + "-queue")

@@ -141,7 +141,7 @@ func (s *scope) checkEnded(ctx context.Context) error {
 	if cause == nil && lifted {
 		return ctx.Err()
 	} else if cause == nil {
-		cause = newError("released", "code outside the task has released it")
+		cause = newError("released", "a transaction, or code outside the task, has released it")
 	}
 	return newError("guard_failed", "this call runs under the grant %s, which is no longer held (%v). For cleanup after "+
 		"a loss, pass Unguarded()", g.Path, cause)

@@ -15,7 +15,7 @@ struct commit {
     struct answer answer; /* of the transaction, once it is decided */
     int count;            /* of its operations */
     int release_code;
-    char message[MESSAGE_BYTES], release_message[MESSAGE_BYTES];
+    char message[MESSAGE_BYTES];
 };
 
 /* The servers would accept the guard for a short time after a loss. */
@@ -38,14 +38,13 @@ void commit_check(struct client_call *call)
     }
 }
 
-/* The caller must learn of a grant that is still held, even if the transaction was applied. */
+/* An error of the release is never returned: the caller might repeat an applied transaction. */
 static void deliver(struct commit *m)
 {
     tl_result *r = &m->answer.result;
 
     if (release_was_rejected(m->release_code)) {
-        *r = (tl_result){ .failed = m->count, .maybe_done = m->transaction->maybe_done };
-        answer_fail(&m->answer, m->release_code, m->release_message);
+        r->failed = TL_STILL_HELD;
     } else if (r->code == ERR_GUARD_FAILED && m->release_code == ERR_NO_NODE) {
         r->failed = m->count;
     }
@@ -60,8 +59,6 @@ static void release_ended(void *ctx, const tl_result *r)
 
     m->is_released = true;
     m->release_code = r->code;
-    if (r->code != 0)
-        snprintf(m->release_message, sizeof m->release_message, "%s", r->message);
     if (m->transaction == NULL) free(m);
     else if (m->is_decided) deliver(m);
 }

@@ -901,11 +901,12 @@ typedef struct tl_call_options {
      * also if the transaction fails. The call returns the transaction's result after the release,
      * which continues in the background after a timeout. A grant that this client does not hold
      * gives TL_GUARD_FAILED, and a claim TL_BAD_PARAMS. `failed` is `count` if the release found the
-     * grant lost (TL_GUARD_FAILED), or was rejected: the call then returns that error, the grant is
-     * still held, and tl_maybe_done() is true unless the transaction has failed. */
+     * grant lost (TL_GUARD_FAILED). If the servers reject the release, the call still returns the
+     * transaction's result, but `failed` is TL_STILL_HELD: call tl_release(). */
     const tl_lock *release;
 } tl_call_options;
 #define TL_NO_DELAY UINT32_MAX
+#define TL_STILL_HELD (-2)
 
 /* As the functions without _as; `options` NULL: there are none. */
 int tl_get_as(tl_client *c, const char *path, const tl_call_options *options, char **data,

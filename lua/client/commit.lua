@@ -28,12 +28,12 @@ local function send(c, ops, options, request)
   return multi(c, ops, how)
 end
 
--- `failed` is beyond the last operation if the release found the grant lost, or was rejected.
+-- `failed` is beyond the last operation if the release found the grant lost.
 local function settle(grant, count, err)
-  local is_of_release <const> = err and err.failed == count + 1
-  if is_of_release then err.failed = nil end
-  if is_of_release and err.code ~= "guard_failed" then return end
-  if is_of_release then grants.lose(grant, "no_node", "it had ended before its release") end
+  if err and err.failed == count + 1 then
+    err.failed = nil
+    grants.lose(grant, "no_node", "it had ended before its release")
+  end
   if err and err.code == "session_expired" then grants.lose(grant, err.code, "the session has expired") end
   if err and err.code == "closed" then grants.lose(grant, err.code, "the client was closed") end
   grants.finish(grant)
@@ -43,10 +43,12 @@ local function commit(c, ops, options)
   local grant <const> = options.release
   local wrong <const> = check_grant(c, grant)
   if wrong then return nil, wrong end
-  local request <const> = { path = grant.path, token = grant.token, sent = false }
+  local request <const> = { path = grant.path, token = grant.token, sent = false, rejected = false }
   local ran <const>, results <const>, more <const> = pcall(send, c, ops, options, request)
   grants.states[grant].releasing = false
-  if request.sent then
+  if request.rejected then
+    grants.states[grant].rejected = true
+  elseif request.sent then
     settle(grant, #ops, ran and not results and more or nil)
   else
     grants.surrender(grant)

@@ -12,6 +12,7 @@ shared.client.request_grant = nil
 --   session    its ID
 --   release    the name of the function that releases it
 --   releasing, released
+--   rejected   the servers have rejected the release of a commit, so release() sends it again
 --   in_block   use(), a leader loop or a worker loop is running a function under it
 --   scope      of the leader loop that runs this term; `in_loop`: there is such a loop
 local states <const> = setmetatable({}, { __mode = "k" })
@@ -49,6 +50,7 @@ local function end_of(grant)
   if is_closing(grant.client) then return lose(grant, "closed", "the client was closed") end
   if err.code == "closed" then return failure("closed", grant.path .. " was released") end -- by client:call
   if session == "over" then return lose(grant, "session_expired", "the session has expired") end
+  if state.rejected then return failure("closed", grant.path .. " was released") end
   if not is_held then return lose(grant, "no_node", "its time limit has passed") end
 end
 

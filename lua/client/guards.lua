@@ -98,7 +98,7 @@ function guards.check(c)
     local ended <const>, state <const> = shared.grant.end_of(grant), shared.grant.states[grant]
     if ended and state.loss and (state.loss.code == "closed" or state.loss.code == "forked") then
       return nil, state.loss
-    elseif ended and (state.loss or shared.grant.is_ending(grant)) then
+    elseif ended and (state.loss or state.rejected or shared.grant.is_ending(grant)) then
       return nil, failure("guard_failed", ended.message .. "; it guards this coroutine until the coroutine " ..
                           "releases it. To write without it, pass guard = tidelock.UNGUARDED")
     elseif ended then

@@ -214,7 +214,7 @@ static tl_op *ops_push(lua_State *L, lua_Integer count, int *guards_count)
     return ops;
 }
 
-/* Pushes the option `release`, which grant.lua has replaced with {path, token, sent = false}. */
+/* Pushes the option `release`, which commit.lua has replaced with {path, token, sent, rejected}. */
 static const tl_lock *release_push(lua_State *L, tl_lock *lock)
 {
     if (lua_isnil(L, AT_OPTIONS) || lua_getfield(L, AT_OPTIONS, "release") == LUA_TNIL)
@@ -270,6 +270,8 @@ int client_multi(lua_State *L)
     if (how.release != NULL) { /* from here on, an error must not cause a second release */
         lua_pushboolean(L, true);
         lua_setfield(L, release, "sent");
+        lua_pushboolean(L, failed == TL_STILL_HELD);
+        lua_setfield(L, release, "rejected");
     }
     (void) ask_end(L, code);
     if (code != 0) return push_failed(L, code, failed - guards);

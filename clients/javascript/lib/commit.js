@@ -7,7 +7,7 @@
 const { createError } = require('./errors')
 const { Grant } = require('./grant')
 const { UNGUARDED, outsideBlocks } = require('./guards')
-const { RECIPE_ERRORS, withPrefix, write } = require('./operations')
+const { withPrefix, write } = require('./operations')
 const { getCore, holding } = require('./symbols')
 const { checkSignal, onAbort } = require('./time')
 
@@ -33,9 +33,6 @@ async function sendTransaction (core, args, grant, options, signal) {
   return withPrefix(send, core, 'multi', args, { ...options, guard, signal })
 }
 
-/** After these errors, the library still gives the grant back. */
-const endsAnyway = (error, signal) => error === signal?.reason || ['timeout', ...RECIPE_ERRORS].includes(error?.code)
-
 /**
  * @param {import('./client').Client} client
  * @param {Record<string, any>} allOptions
@@ -51,11 +48,10 @@ async function commit (client, method, args, allOptions) {
   const release = outsideBlocks(() => grant.release({ timeout: options.timeout, signal }))
   // The release has just aborted the grant's own signal, which must not cancel the transaction.
   const stopListening = onAbort(options.signal?.aborted === false && options.signal, reason => withdrawal.abort(reason))
-  const [written, released] = await Promise.allSettled([transaction, release])
+  // An error of the release is not reported, because the caller might repeat an applied transaction.
+  await Promise.allSettled([transaction, release])
   stopListening()
-  if (written.status === 'rejected') throw written.reason
-  if (released.status === 'fulfilled' || endsAnyway(released.reason, signal)) return written.value
-  throw Object.assign(released.reason, { maybeDone: true })
+  return transaction
 }
 
 module.exports = { commit }

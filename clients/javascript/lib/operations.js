@@ -200,6 +200,6 @@ function withPrefix (send, core, method, args, options) {
 }
 
 module.exports = {
-  OWN, RECIPE_ERRORS, call, checkData, checkOptions, endGrant, isGrant, kindWithRelease, query, read, referenceOf, splitOptions,
+  OWN, call, checkData, checkOptions, endGrant, isGrant, kindWithRelease, query, read, referenceOf, splitOptions,
   withPrefix, write
 }

@@ -9,6 +9,10 @@ const { startServer } = require('tidelock/testing')
 const { ROOT, aborted, until } = require('./support')
 
 const FENCED = { code: 'guard_failed' }
+const AUDITED = `return {
+  acquire = function(tx) return tx:grant('/audited', nil, {}) end,
+  release = function(tx, args) tx:delete(args.path) tx:create('/audit/released', '') return true end
+}`
 let server, client, other
 
 before(async () => {
@@ -92,6 +96,25 @@ test('only a grant of this client, and no claim, can be released', async () => {
   for (const release of [...grants, null, undefined]) await assert.rejects(create('/wrong', release), { code: 'bad_params' })
   await assert.rejects(client.write('set', ['/', ''], { release: grants[0] }), { code: 'bad_option' })
   assert.ok(grants.every(grant => grant.held))
+})
+
+test('a transaction that exceeds a quota fails, and the lock below that quota is free', async () => {
+  const lock = await client.lock('/full/lock')
+  await other.write('quota.set', ['/full'], { nodes: 1 })
+  await assert.rejects(create('/full/more', lock), { code: 'over_quota' })
+  assert.ok(await isFree(lock))
+})
+
+test('a rejected release does not change the result, and can be repeated', async () => {
+  await other.create('/tidelock/recipes/audited', AUDITED, { parents: true })
+  await other.create('/audit/first', '', { parents: true })
+  await other.write('quota.set', ['/audit'], { nodes: 1 })
+  const grant = await client.acquire('audited.acquire', {}, { release: 'audited.release' })
+  assert.equal((await create('/landed', grant)).results[0].path, '/landed')
+  await assert.rejects(grant.release(), { code: 'over_quota' })
+  await other.write('quota.set', ['/audit'], { nodes: 0 })
+  await grant.release()
+  assert.ok(await isFree(grant))
 })
 
 test('a waiter sees the write after a crash of the server', async () => {

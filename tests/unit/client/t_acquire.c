@@ -23,6 +23,7 @@ static void begin(void)
         "  give = function(tx, args)\n"
         "    if tx:exists('/refuse') then tx:fail('not_now', 'not now') end\n"
         "    if not tx:exists(args.path) then return false end\n"
+        "    if tx:exists('/obstacle') then tx:create('/obstacle', '') end\n"
         "    tx:delete(args.path)\n"
         "  end }";
 
@@ -135,6 +136,24 @@ static void a_commit_needs_a_grant_of_this_client(void)
     tl_close(c);
 }
 
+static void a_commit_reports_its_transaction_even_if_the_release_is_rejected(void)
+{
+    const tl_op op = { .kind = TL_OP_CREATE, .path = "/obstacle" };
+    tl_lock grant;
+    const tl_call_options last = { .size = sizeof last, .release = &grant };
+    int failed;
+
+    begin();
+    IS(tl_acquire(c, "my.take", NULL, 0, NULL, &grant, NULL, NULL), TL_OK);
+    IS(tl_multi_as(c, &op, 1, &last, NULL, NULL, &failed), TL_OK);
+    IS(failed, TL_STILL_HELD);
+    OK(exists(grant.path));
+    IS(tl_delete(c, "/obstacle", -1, NULL), TL_OK);
+    IS(tl_release(c, &grant), TL_OK);
+    OK(!exists(grant.path));
+    tl_close(c);
+}
+
 static void count_end(void *ctx, const tl_result *r)
 {
     (void) r;
@@ -211,6 +230,7 @@ int main(void)
     TEST(a_commit_releases_its_grant_whatever_its_outcome);
     TEST(a_commit_writes_nothing_without_its_grant);
     TEST(a_commit_needs_a_grant_of_this_client);
+    TEST(a_commit_reports_its_transaction_even_if_the_release_is_rejected);
     TEST(a_commit_ends_once_if_it_is_cancelled_or_the_client_closes);
     TEST(an_older_release_starts_and_keeps_the_newer_recipes);
     return tap_done();
