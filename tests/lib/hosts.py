@@ -5,7 +5,7 @@ import subprocess
 from typing import Any, Dict, List, Optional
 
 from tidelock import (SECURITY, TIDELOCK, TIDELOCKD, Cluster, Connection, Server, Session,
-                      free_port, make_folder, same, wait_for)
+                      free_port, make_folder, same, wait_for, wait_reads)
 
 SMALL = {"log-segment-bytes": "256K", "admin": "off"}
 
@@ -128,6 +128,7 @@ def wait_voters(*hosts: Host) -> None:
         voters = {m["peer"] for m in status["members"].values() if m["kind"] == "voter"}
         return status["leader"] != 0 and voters == {h.peer for h in hosts}
     wait_for(lambda: all(map(is_complete, hosts)), "%d servers vote" % len(hosts), 60)
+    wait_reads(*(host.client for host in hosts))  # the leader may still be syncing its first entry
 
 
 def call(host: Host, method: str, *args: Any, **options: Any) -> Any:

@@ -474,10 +474,14 @@ class Cluster:
                               stdin=subprocess.DEVNULL)
         if verb == "start" and done.returncode == 0:
             SECURITY.admit_dev(self.dir)
-        if verb in ("start", "restart", "add"):
-            self.status()
+        nodes = self.status() if verb in ("start", "restart", "add") else []
         assert done.returncode == 0, "dev %s: %s" % (verb, done.stderr)
+        if verb == "start":  # the elected leader may still be syncing its first entry
+            wait_reads(*(self.admin_socket(n["id"]) for n in nodes if n["pid"]))
         return done.stdout
+
+    def admin_socket(self, node):
+        return "unix:" + os.path.join(self.dir, "node-%d" % node, "admin.sock")
 
     def status(self):
         done = subprocess.run([TIDELOCK, "dev", "status", "--dir", self.dir, "-o", "json"],
@@ -495,7 +499,8 @@ class Cluster:
         """Its id, once there is one that serves."""
         def find():
             for n in self.status():
-                if n["role"] == "leader":
+                told = n["role"] == "leader" and self.told_at(self.admin_socket(n["id"]))
+                if told and told["serving"]:
                     return n["id"]
             return None
         return wait_for(find, "a server leads")
@@ -514,7 +519,7 @@ class Cluster:
     def bring_back(self, node):
         """Restarts a server of a cluster that has a quorum, and waits until it serves requests."""
         self.restart(node)
-        wait_reads("unix:" + os.path.join(self.dir, "node-%d" % node, "admin.sock"))
+        wait_reads(self.admin_socket(node))
 
     def add(self, *flags):
         """A server that joins; its id."""

@@ -12,7 +12,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
 from tidelock import (PATIENT, TIDELOCK, Cluster, Connection, adopt, begin,  # noqa: E402
-                      make_folder, rule, run, same, wait_for)
+                      make_folder, rule, run, same, wait_for, wait_reads)
 
 begin(180)
 folder = make_folder()
@@ -95,6 +95,7 @@ def a_loss_while_the_holder_is_disconnected_is_reported_when_it_reconnects() -> 
     os.kill(lua.process.pid, signal.SIGSTOP)
     cluster.kill(3)
     wait_for(lambda: root.call("status")["leader"] in (1, 2), "another server leads")
+    wait_reads(socket_of(1))
     delete("/locks/g/holder")
     os.kill(lua.process.pid, signal.SIGCONT)
     same(lua.do("return g:wait_lost(30000).code"), "no_node")

@@ -14,14 +14,14 @@ import threading
 from typing import Any, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Server, begin, make_folder, rule, run,  # noqa: E402
-                      same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Server, begin, make_folder, rule,  # noqa: E402
+                      run, same, wait_for)
 import zk_client as zk  # noqa: E402
 
 WRITERS, STEPS = 4, 20
 
 begin(60)
-cluster = Cluster(3, "--zookeeper", "127.0.0.1:0")
+cluster = Cluster(3, "--zookeeper", "127.0.0.1:0", *PATIENT)
 
 
 def port_of(of: Cluster, node: int) -> str:

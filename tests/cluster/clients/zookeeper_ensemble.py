@@ -11,13 +11,13 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import TIDELOCK, Cluster, begin, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, TIDELOCK, Cluster, begin, rule, run, same, wait_for  # noqa: E402
 import zk_client as zk  # noqa: E402
 
 READ_ONLY, DATA_CHANGED = -119, 3
 
 begin(120)
-cluster = Cluster(3, "--zookeeper", "127.0.0.1:0", "--zookeeper-read-only", "yes")
+cluster = Cluster(3, "--zookeeper", "127.0.0.1:0", "--zookeeper-read-only", "yes", *PATIENT)
 survivor = cluster.leader()
 others = [node for node in cluster.nodes if node != survivor]
 

@@ -13,8 +13,8 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from browser import Browser, skip_without_browser  # noqa: E402
-from tidelock import (TIDELOCK, Cluster, Refused, Session, begin, rule, run, same,  # noqa: E402
-                      wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Refused, Session, begin, rule, run,  # noqa: E402
+                      same, wait_for)
 
 MARKUP = '<img src=x onerror="document.title=1">'
 NO_LOCKS = "No client holds"
@@ -22,7 +22,7 @@ NO_LOCKS = "No client holds"
 skip_without_browser()
 begin(120)
 browser = Browser()
-cluster = Cluster(3, "--admin-data", "yes")
+cluster = Cluster(3, "--admin-data", "yes", *PATIENT)
 pages = {n["id"]: n["admin_page"] for n in cluster.status()}
 observer = cluster.follower()
 
