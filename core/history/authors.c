@@ -109,7 +109,8 @@ void authors_join(const struct authors *a, struct bytes blocks, uint64_t *throug
 
     for (struct reader all = reader_of(blocks); block_next(&all, &b);) {
         if (b.covers.through <= *through) continue; /* a restart applies the log again */
-        if (offset == SIZE_MAX || b.covers.from > *through + 1) {
+        if (offset == SIZE_MAX || b.covers.from > *through + 1 ||
+            block_is_full(out, offset)) {
             joined = b;
             if (b.covers.from <= *through) joined.covers.from = *through + 1;
             offset = block_begin(out);

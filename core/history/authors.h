@@ -35,7 +35,7 @@ void authors_move(struct authors *from, struct authors *to);
 void authors_drop_through(struct authors *a, uint64_t zxid);
 
 /* Appends the part of `blocks` after the transaction *through to `out`, with the authors, and raises
- * *through. Consecutive blocks become one. */
+ * *through. Consecutive small blocks become one. */
 void authors_join(const struct authors *a, struct bytes blocks, uint64_t *through,
                   struct buf *out);
 

@@ -4,7 +4,8 @@ void history_backlog_open(struct history_backlog *b, const struct history_files 
                           uint64_t seed)
 {
     *b = (struct history_backlog){ .files = *files, .seed = seed };
-    if (!files->read(files->ctx, BACKLOG_FILE, &b->saved)) buf_clear(&b->saved);
+    if (!files->read(files->ctx, BACKLOG_FILE, 0, SIZE_MAX, &b->saved))
+        buf_clear(&b->saved);
     b->saved.len = blocks_verify(buf_bytes(&b->saved), seed);
     b->file_through = 1; /* even a damaged file is removed by the first store */
 }

@@ -90,13 +90,29 @@ static void list(void *ctx, struct buf *numbers)
     list_with(ctx, "", numbers);
 }
 
-static bool read_file(void *ctx, uint64_t number, struct buf *out)
+static bool read_range(int fd, size_t offset, size_t len, struct buf *out)
+{
+    struct stat file;
+
+    if (fstat(fd, &file) != 0 || file.st_size > FILE_BYTES_MAX) return false;
+    const size_t left = (size_t) file.st_size > offset ? (size_t) file.st_size - offset : 0;
+
+    if (len > left) len = left;
+    if (len == 0) return true;
+    buf_reserve(out, len);
+    if (pread(fd, out->ptr + out->len, len, (off_t) offset) != (ssize_t) len) return false;
+    out->len += len;
+    return true;
+}
+
+static bool read_file(void *ctx, uint64_t number, size_t offset, size_t len,
+                      struct buf *out)
 {
     const struct history_directory *d = ctx;
     const int fd = openat(d->fd, name_of(number, "").text, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0) return false;
-    const bool done = os_read_all(fd, out, FILE_BYTES_MAX);
+    const bool done = read_range(fd, offset, len, out);
 
     close(fd);
     return done;

@@ -3,7 +3,8 @@
 #include <stdlib.h>
 
 enum {
-    SEGMENT_BYTES_MAX = 4 << 20, /* a search reads whole segments */
+    SEGMENT_BYTES_MAX = 64 * STRIPE_BYTES, /* an erasure rewrites whole segments */
+    EXTENT_BYTES_AIM = 32 << 10,
     SEGMENTS_PER_LIMIT = 32, /* a limit removes whole segments, so each is a small part */
 };
 
@@ -34,6 +35,13 @@ void loaded_peek(const struct loaded_records *l, size_t index, struct history_re
     CHECK(record_peek(&raw, r));
 }
 
+static bool loaded_verify(struct loaded_records *l, uint64_t bytes, uint64_t seed)
+{
+    if (blocks_verify(buf_bytes(&l->file), seed) != bytes) return false;
+    loaded_list(l, buf_bytes(&l->file));
+    return true;
+}
+
 bool journal_load(const struct journal *j, size_t first, size_t count,
                   struct loaded_records *l)
 {
@@ -42,13 +50,17 @@ bool journal_load(const struct journal *j, size_t first, size_t count,
     buf_clear(&l->file);
     for (const struct segment *s = &j->segments[first]; count > 0; s++, count--) {
         bytes += s->bytes;
-        if (!j->files.read(j->files.ctx, s->number, &l->file) || l->file.len < bytes)
-            return false;
-        l->file.len = bytes;
+        if (!j->files.read(j->files.ctx, s->number, 0, s->bytes, &l->file)) return false;
     }
-    if (blocks_verify(buf_bytes(&l->file), j->seed) != bytes) return false;
-    loaded_list(l, buf_bytes(&l->file));
-    return true;
+    return loaded_verify(l, bytes, j->seed);
+}
+
+bool journal_load_extent(const struct journal *j, const struct segment *s,
+                         const struct extent *e, struct loaded_records *l)
+{
+    buf_clear(&l->file);
+    return j->files.read(j->files.ctx, s->number, e->offset, e->bytes, &l->file) &&
+           loaded_verify(l, e->bytes, j->seed);
 }
 
 /* --- the index --- */
@@ -61,20 +73,39 @@ static struct segment *add_segment(struct journal *j, uint64_t number,
     return &j->segments[j->count++];
 }
 
+/* Adds the block to the segment's last extent or to a new one, and returns that. */
+static struct extent *extend(struct segment *s, const struct history_block *b)
+{
+    if (s->extents_count == 0 ||
+        s->extents[s->extents_count - 1].bytes >= EXTENT_BYTES_AIM) {
+        s->extents = mem_grow(s->extents, (s->extents_count + 1) * sizeof s->extents[0]);
+        s->extents[s->extents_count++] =
+            (struct extent){ .covers = b->covers, .offset = (uint32_t) s->bytes };
+    }
+    struct extent *e = &s->extents[s->extents_count - 1];
+
+    s->covers.through = e->covers.through = b->covers.through;
+    s->covers.through_ms = e->covers.through_ms = b->covers.through_ms;
+    s->bytes += BLOCK_HEAD_BYTES + b->records.len;
+    e->bytes = (uint32_t) (s->bytes - e->offset);
+    return e;
+}
+
 /* With `is_new`, the block's erasures are still to be carried out. */
 static void index_block(struct journal *j, struct segment *s, const struct history_block *b,
                         bool is_new)
 {
+    struct extent *e = extend(s, b);
     struct history_record r;
 
-    s->covers.through = b->covers.through;
-    s->covers.through_ms = b->covers.through_ms;
-    s->bytes += BLOCK_HEAD_BYTES + b->records.len;
     j->bytes += BLOCK_HEAD_BYTES + b->records.len;
     for (struct reader all = reader_of(b->records); record_peek(&all, &r);) {
-        path_filter_add(&s->paths, r.path);
-        s->has_acl |= r.acl.len > 0;
-        s->has_erasure |= record_is_erasure(&r);
+        const uint64_t stripe = stripe_at(s->bytes - reader_left(&all) - r.raw.len);
+
+        e->stripes |= stripe;
+        path_filter_add(&s->paths, r.path, stripe);
+        if (r.acl.len > 0) s->acl_stripes |= stripe;
+        if (record_is_erasure(&r)) s->erasure_stripes |= stripe;
         if (is_new && record_is_erasure(&r)) buf_put_bytes_raw(&j->erasures, r.raw);
     }
 }
@@ -83,6 +114,7 @@ static void unindex(struct journal *j, struct segment *s)
 {
     j->bytes -= s->bytes;
     path_filter_fini(&s->paths);
+    free(s->extents);
     *s = (struct segment){ .number = s->number, .covers = s->covers };
 }
 
@@ -147,7 +179,7 @@ void journal_open(struct journal *j, const struct history_files *files, uint64_t
         memcpy(&number, numbers.ptr + at, sizeof number);
         if (number < JOURNAL_FILE_FIRST) continue;
         buf_clear(&file);
-        if (!files->read(files->ctx, number, &file)) buf_clear(&file);
+        if (!files->read(files->ctx, number, 0, SIZE_MAX, &file)) buf_clear(&file);
         open_segment(j, number, buf_bytes(&file));
         j->next_number = number + 1;
     }
@@ -157,7 +189,7 @@ void journal_open(struct journal *j, const struct history_files *files, uint64_t
 
 void journal_fini(struct journal *j)
 {
-    for (size_t i = 0; i < j->count; i++) path_filter_fini(&j->segments[i].paths);
+    for (size_t i = 0; i < j->count; i++) unindex(j, &j->segments[i]);
     free(j->segments);
     buf_fini(&j->erasures);
 }
@@ -175,18 +207,39 @@ static bool can_continue(const struct journal *j, const struct segment *s,
            next->through_ms <= s->covers.from_ms + j->limits.age_ms / SEGMENTS_PER_LIMIT;
 }
 
-static void append_block(struct journal *j, const struct history_block *b, struct bytes raw)
+/* Indexes the next block if the last segment has room for it. */
+static bool take_block(struct journal *j, struct reader *blocks)
 {
-    honor_missed_erasure(j, b);
-    if (!j->is_appending ||
-        !can_continue(j, &j->segments[j->count - 1], &b->covers, raw.len))
-        (void) add_segment(j, j->next_number++, b->covers);
     struct segment *s = &j->segments[j->count - 1];
+    struct reader rest = *blocks;
+    struct history_block b;
 
+    if (!block_next(&rest, &b) ||
+        (s->bytes > 0 && !can_continue(j, s, &b.covers, (size_t) (rest.at - blocks->at))))
+        return false;
+    CHECK(b.covers.from > j->through); /* H1 */
+    j->through = b.covers.through;
+    index_block(j, s, &b, true);
+    *blocks = rest;
+    return true;
+}
+
+/* Writes the leading blocks that fit into one segment. `first` is the first of them. Of more blocks
+ * than the limit allows, only the newest are written. */
+static void append_run(struct journal *j, const struct history_block *first,
+                       struct reader *blocks)
+{
+    const uint8_t *start = blocks->at;
+    const bool fits = reader_left(blocks) <= j->limits.bytes;
+
+    honor_missed_erasure(j, first);
+    if (!fits || !j->is_appending || !take_block(j, blocks))
+        (void) add_segment(j, j->next_number++, first->covers);
     j->is_appending = true;
-    j->through = b->covers.through;
-    index_block(j, s, b, true);
-    if (raw.len <= j->limits.bytes && j->files.append(j->files.ctx, s->number, raw)) return;
+    while (take_block(j, blocks)) continue;
+    if (fits && j->files.append(j->files.ctx, j->segments[j->count - 1].number,
+                                bytes_of(start, (size_t) (blocks->at - start))))
+        return;
     /* The index now describes what the file lacks. The disk is probably full, so the segment goes. */
     journal_remove(j, j->count - 1);
 }
@@ -194,13 +247,11 @@ static void append_block(struct journal *j, const struct history_block *b, struc
 void journal_append(struct journal *j, struct buf *blocks)
 {
     struct reader all = reader_of(buf_bytes(blocks));
-    struct history_block b;
+    struct history_block first;
 
     blocks_sign(blocks, j->seed);
-    for (const uint8_t *at = all.at; block_next(&all, &b); at = all.at) {
-        CHECK(b.covers.from > j->through); /* H1 */
-        append_block(j, &b, bytes_of(at, (size_t) (all.at - at)));
-    }
+    for (struct reader ahead = all; block_next(&ahead, &first); ahead = all)
+        append_run(j, &first, &all);
 }
 
 /* --- rewriting --- */
@@ -218,36 +269,53 @@ static void put_marker(struct buf *out, const struct history_record *r)
     buf_fini(&room);
 }
 
+/* Appends what remains of the records, and moves *verdicts past them. It may be NULL. */
+static void put_remaining(struct buf *out, struct bytes records, const uint8_t **verdicts)
+{
+    struct history_record r;
+
+    for (struct reader all = reader_of(records); record_peek(&all, &r);) {
+        const uint8_t verdict = *verdicts == NULL ? VERDICT_KEEP : *(*verdicts)++;
+
+        if (verdict == VERDICT_KEEP) buf_put_bytes_raw(out, r.raw);
+        else if (verdict == VERDICT_FORGET) put_marker(out, &r);
+    }
+}
+
+/* Small blocks become one. */
+static void put_blocks(struct buf *out, struct bytes blocks, const uint8_t *verdicts)
+{
+    struct history_block b, joined = { 0 };
+    size_t offset = 0;
+
+    for (struct reader all = reader_of(blocks); block_next(&all, &b);) {
+        if (out->len == 0 || block_is_full(out, offset)) {
+            joined = b;
+            offset = block_begin(out);
+        }
+        put_remaining(out, b.records, &verdicts);
+        joined.covers.through = b.covers.through;
+        joined.covers.through_ms = b.covers.through_ms;
+        block_end(out, offset, &joined);
+    }
+}
+
 /* Replaces `count` segments with one that has the loaded records. `verdicts` may be NULL. */
 static bool store(struct journal *j, size_t first, size_t count,
                   const struct loaded_records *l, const uint8_t *verdicts)
 {
     struct segment *s = &j->segments[first];
-    struct reader head = reader_of(buf_bytes(&l->file));
     struct buf out = { 0 };
     struct history_block b;
-    struct history_record r;
 
-    CHECK(block_next(&head, &b));
-    b.covers.through = s[count - 1].covers.through;
-    b.covers.through_ms = s[count - 1].covers.through_ms;
-    (void) block_begin(&out);
-    for (size_t i = 0; i < loaded_count(l); i++) {
-        if (verdicts == NULL || verdicts[i] == VERDICT_KEEP) {
-            buf_put_bytes_raw(&out, *loaded_raw(l, i));
-        } else if (verdicts[i] == VERDICT_FORGET) {
-            loaded_peek(l, i, &r);
-            put_marker(&out, &r);
-        }
-    }
-    block_end(&out, 0, &b);
+    put_blocks(&out, buf_bytes(&l->file), verdicts);
     blocks_sign(&out, j->seed);
     const bool stored = j->files.replace(j->files.ctx, s->number, buf_bytes(&out));
 
     if (stored) {
-        b.records = bytes_of(out.ptr + BLOCK_HEAD_BYTES, out.len - BLOCK_HEAD_BYTES);
         unindex(j, s);
-        index_block(j, s, &b, false);
+        for (struct reader all = reader_of(buf_bytes(&out)); block_next(&all, &b);)
+            index_block(j, s, &b, false);
         while (--count > 0) journal_remove(j, first + 1);
     }
     buf_fini(&out);
@@ -297,7 +365,7 @@ static void erase(struct journal *j, struct history_record *erasure)
     for (size_t i = 0; i < j->count && j->segments[i].covers.from < erasure->zxid;) {
         const size_t count = j->count;
 
-        if (path_filter_may_have(&j->segments[i].paths, erasure->path, true))
+        if (path_filter_find(&j->segments[i].paths, erasure->path, true) != 0)
             journal_rewrite(j, i, judge_erased, erasure);
         i = j->count == count ? i + 1 : 0;
     }

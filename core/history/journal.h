@@ -17,7 +17,8 @@
 struct history_files {
     void *ctx;
     void (*list)(void *ctx, struct buf *numbers); /* appends each as uint64_t, ascending */
-    bool (*read)(void *ctx, uint64_t number, struct buf *out); /* appends */
+    /* Appends `len` bytes from `offset` on, or fewer if the file ends. */
+    bool (*read)(void *ctx, uint64_t number, size_t offset, size_t len, struct buf *out);
     bool (*append)(void *ctx, uint64_t number, struct bytes bytes);
     bool (*replace)(void *ctx, uint64_t number,
                     struct bytes bytes); /* atomic and durable */
@@ -30,12 +31,21 @@ struct history_limits {
     uint64_t bytes, age_ms;
 };
 
+/* Consecutive blocks of a segment, which a search reads together. */
+struct extent {
+    struct history_range covers;
+    uint32_t offset, bytes;
+    uint64_t stripes; /* in which its records begin (path_filter.h) */
+};
+
 struct segment {
     uint64_t number;
     struct history_range covers;
     uint64_t bytes;
-    bool has_erasure, has_acl;
+    uint64_t erasure_stripes, acl_stripes; /* that have such a record */
     struct path_filter paths;
+    struct extent *extents;
+    size_t extents_count;
 };
 
 struct journal {
@@ -74,6 +84,8 @@ void loaded_list(struct loaded_records *l, struct bytes blocks);
 /* False if a file is damaged or cannot be read. */
 bool journal_load(const struct journal *j, size_t first, size_t count,
                   struct loaded_records *l);
+bool journal_load_extent(const struct journal *j, const struct segment *s,
+                         const struct extent *e, struct loaded_records *l);
 
 static inline size_t loaded_count(const struct loaded_records *l)
 {

@@ -39,14 +39,15 @@ static void put_head(uint8_t *head, const struct history_record *r)
 void record_encode(struct buf *out, const struct history_record *r)
 {
     uint8_t *head =
-        cursor_begin(out, 9,
+        cursor_begin(out, 11,
                      RECORD_HEAD_BYTES + r->path.len + r->acl.len + r->user.len +
                          r->old.len + r->new.len + r->client.len + r->recipe.len);
     uint8_t *at = cursor_bytes(cursor_bytes(head + RECORD_HEAD_BYTES, r->path), r->acl);
 
     put_head(head, r);
     at = cursor_bytes(cursor_uint(at, r->life_ms), r->user);
-    at = cursor_bytes(cursor_bytes(at, r->old), r->new);
+    at = cursor_uint(cursor_bytes(at, r->old), r->same_head);
+    at = cursor_bytes(cursor_uint(at, r->same_tail), r->new);
     if (r->kind == RECORD_DELETE) at = cursor_uint(at, r->sequence);
     if (r->client.ptr != NULL) at = cursor_bytes(cursor_bytes(at, r->client), r->recipe);
     put_u32(head, (uint32_t) (at - head));
@@ -101,6 +102,8 @@ bool record_decode_rest(struct history_record *r)
     r->life_ms = read_uint(&rest);
     r->user = read_bytes(&rest, SIZE_MAX);
     r->old = read_bytes(&rest, SIZE_MAX);
+    r->same_head = read_uint(&rest);
+    r->same_tail = read_uint(&rest);
     r->new = read_bytes(&rest, SIZE_MAX);
     r->sequence = r->kind == RECORD_DELETE ? read_uint(&rest) : 0;
     r->client = r->recipe = (struct bytes){ 0 };
@@ -108,7 +111,38 @@ bool record_decode_rest(struct history_record *r)
         r->client = read_bytes(&rest, SIZE_MAX);
         r->recipe = read_bytes(&rest, SIZE_MAX);
     }
-    return reader_done(&rest);
+    return reader_done(&rest) && r->same_head <= r->old.len &&
+           r->same_tail <= r->old.len - r->same_head;
+}
+
+/* It compares whole words only, because a few more bytes would not repay a second loop. */
+void record_trim(struct history_record *r)
+{
+    enum { WORD = 8 };
+    const struct bytes old = r->old, new = r->new;
+    const size_t common = old.len < new.len ? old.len : new.len;
+    size_t head = 0, tail = 0;
+
+    while (head + WORD <= common && memcmp(old.ptr + head, new.ptr + head, WORD) == 0)
+        head += WORD;
+    while (head + tail + WORD <= common &&
+           memcmp(old.ptr + old.len - tail - WORD, new.ptr + new.len - tail - WORD, WORD) ==
+               0)
+        tail += WORD;
+    r->same_head = head;
+    r->same_tail = tail;
+    if (head + tail > 0) r->new = bytes_of(new.ptr + head, new.len - head - tail);
+}
+
+void record_expand(struct history_record *r, struct buf *room)
+{
+    if (r->same_head + r->same_tail == 0) return;
+    buf_clear(room);
+    buf_put(room, r->old.ptr, r->same_head);
+    buf_put_bytes_raw(room, r->new);
+    buf_put(room, r->old.ptr + r->old.len - r->same_tail, r->same_tail);
+    r->new = buf_bytes(room);
+    r->same_head = r->same_tail = 0;
 }
 
 bool erasure_covers(const struct history_record *erasure, struct bytes path)

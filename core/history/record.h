@@ -4,7 +4,8 @@
  *             erased_zxid u64 | records of that size
  *     record  size u32 | kind u8 | origin u8 | life u8 | zxid u64 | time_ms u64 | session u64 |
  *             czxid u64 | ctime_ms u64 | version u32 | index u32 | path | acl | life_ms | user |
- *             old | new | sequence, if it is a deletion | optionally client | recipe
+ *             old | same_head | same_tail | new | sequence, if it is a deletion |
+ *             optionally client | recipe
  *
  * Other numbers and bytes are encoded as in bytes.h. A block has every record of the transactions
  * `from` to `through`, except those that a later marker accounts for. What lies between two blocks
@@ -37,6 +38,8 @@ struct history_record {
     uint8_t life;
     uint32_t version; /* after the change; before it for a deletion */
     struct bytes path, user, old, new, client, recipe;
+    size_t same_head,
+        same_tail;    /* the bytes of `old` that belong around `new`; 0 in results */
     struct bytes acl; /* that a reader must pass; empty: none */
     struct bytes raw; /* set by decoding: all of the record */
 };
@@ -49,6 +52,10 @@ void record_copy_with_author(struct buf *out, struct bytes raw, struct bytes aut
 bool record_peek(struct reader *from, struct history_record *r);
 /* Decodes the other fields of a record that was peeked at. False if they are malformed. */
 bool record_decode_rest(struct history_record *r);
+/* Removes from `new` the beginning and the end that it shares with `old`. */
+void record_trim(struct history_record *r);
+/* Reverses record_trim(). `new` then borrows from `room`. */
+void record_expand(struct history_record *r, struct buf *room);
 
 static inline bool record_is_erasure(const struct history_record *r)
 {
@@ -75,11 +82,20 @@ struct history_block {
     struct bytes records;
 };
 
-enum { BLOCK_HEAD_BYTES = 8 + 4 + 5 * 8 };
+enum {
+    BLOCK_HEAD_BYTES = 8 + 4 + 5 * 8,
+    BLOCK_BYTES_AIM = 16 << 10, /* a search reads and verifies whole blocks */
+};
 
 /* Returns the block's offset for block_end(). The caller appends the records in between. */
 size_t block_begin(struct buf *out);
 void block_end(struct buf *out, size_t offset, const struct history_block *b);
+/* Whether the block at `offset`, which ends `out`, should get no further transaction. */
+static inline bool block_is_full(const struct buf *out, size_t offset)
+{
+    return out->len - offset >= BLOCK_BYTES_AIM;
+}
+
 /* False at the end, and for bytes that are no block. It ignores the checksum. */
 bool block_next(struct reader *from, struct history_block *b);
 

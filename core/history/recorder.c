@@ -74,6 +74,7 @@ static void describe(struct history_record *record, const struct prior *p)
     record->acl = n->acl;
     record->old = n->data;
     record->new = p->kind == OP_SET || p->kind == OP_CREATE ? p->data : (struct bytes){ 0 };
+    record_trim(record);
     record->czxid = n->czxid;
     record->ctime_ms = (uint64_t) n->ctime;
     record->life = (uint8_t) n->life;
@@ -144,6 +145,7 @@ bool recorder_add(struct recorder *r, const struct txn *t, uint64_t zxid)
 
     if (priors->overflowed || r->blocks.len > RECORDER_BYTES_MAX) return false;
     if (zxid != r->zxid + 1) resume(r, priors->view, zxid, time_ms);
+    if (r->is_open && block_is_full(&r->blocks, r->block_offset)) end_block(r);
     if (!r->is_open) begin_block(r, zxid, time_ms);
     r->zxid = r->block.covers.through = zxid;
     r->block.covers.through_ms = time_ms;

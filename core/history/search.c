@@ -12,6 +12,7 @@ struct part { /* a segment, or a recent block */
     struct history_range covers;
     const struct segment *segment;
     struct bytes block;
+    uint64_t stripes; /* of the segment, that may have a match */
 };
 
 struct scan {
@@ -22,9 +23,17 @@ struct scan {
     size_t parts_count;
     struct loaded_records loaded;
     struct buf found;
+    struct buf room; /* for the record that is added */
     uint32_t count;
     uint64_t oldest; /* of the changes that were found */
 };
+
+static uint64_t stripes_of(const struct scan *s, const struct segment *segment)
+{
+    return segment->erasure_stripes |
+           path_filter_find(&segment->paths, s->q->path, s->q->recursive) |
+           path_filter_find(&segment->paths, s->series, s->q->recursive);
+}
 
 static void list_parts(struct scan *s, struct bytes recent)
 {
@@ -34,8 +43,10 @@ static void list_parts(struct scan *s, struct bytes recent)
     struct history_block b;
 
     for (size_t i = 0; i < j->count; i++) {
-        const struct part p = { .covers = j->segments[i].covers,
-                                .segment = &j->segments[i] };
+        const struct segment *segment = &j->segments[i];
+        const struct part p = { .covers = segment->covers,
+                                .segment = segment,
+                                .stripes = stripes_of(s, segment) };
 
         buf_put(&parts, &p, sizeof p);
     }
@@ -47,21 +58,6 @@ static void list_parts(struct scan *s, struct bytes recent)
     }
     s->parts = (void *) parts.ptr;
     s->parts_count = parts.len / sizeof s->parts[0];
-}
-
-/* Loads no records if the index rules a match out. False: the part is lost. */
-static bool load(struct scan *s, const struct part *p)
-{
-    const struct segment *segment = p->segment;
-
-    loaded_list(&s->loaded, p->block);
-    if (segment == NULL) return true;
-    if (!segment->has_erasure &&
-        !path_filter_may_have(&segment->paths, s->q->path, s->q->recursive) &&
-        !path_filter_may_have(&segment->paths, s->series, s->q->recursive))
-        return true;
-    return journal_load(s->journal, (size_t) (segment - s->journal->segments), 1,
-                        &s->loaded);
 }
 
 static bool is_within(struct bytes path, struct bytes top, bool recursive)
@@ -128,34 +124,58 @@ static struct history_range gap_before(const struct scan *s, size_t index)
 }
 
 /* A marker names a series. In the result, it lies within the path that was asked for. */
-static void add_record(struct scan *s, const struct history_record *r)
+static void add_record(struct scan *s, struct history_record *r)
 {
-    const size_t path_at = s->found.len + (size_t) (r->path.ptr - r->raw.ptr);
-
-    buf_put_bytes_raw(&s->found, r->raw);
-    if (r->kind == RECORD_FORGOTTEN)
-        memcpy(s->found.ptr + path_at, s->q->path.ptr, s->q->path.len);
+    if (!record_decode_rest(r)) return;
+    if (r->kind != RECORD_FORGOTTEN) {
+        record_expand(r, &s->room);
+    } else {
+        buf_clear(&s->room);
+        buf_put_bytes_raw(&s->room, r->path);
+        memcpy(s->room.ptr, s->q->path.ptr, s->q->path.len);
+        r->path = buf_bytes(&s->room);
+    }
+    record_encode(&s->found, r);
     s->count++;
     if (r->zxid < s->oldest) s->oldest = r->zxid;
 }
 
-static void add_records(struct scan *s, const struct part *p)
+static bool may_add(const struct scan *s, const struct history_range *covers)
 {
-    const struct search *q = s->q;
-    const bool backward = q->kind == SEARCH_PAGE;
+    const uint64_t zxid = s->q->kind == SEARCH_PAGE ? covers->from : covers->through;
+
+    return !is_full(s) && is_wanted(s->q, zxid, 0, covers->through_ms);
+}
+
+/* The index of the item that the search visits after `done` others. */
+static size_t in_order(const struct scan *s, size_t done, size_t count)
+{
+    return s->q->kind == SEARCH_PAGE ? count - 1 - done : done;
+}
+
+static void add_loaded(struct scan *s)
+{
     struct history_record r;
 
-    if (is_full(s) || !is_wanted(q, backward ? p->covers.from : p->covers.through, 0,
-                                 p->covers.through_ms))
-        return;
-    if (!load(s, p)) {
-        add_gap(s, p->covers);
-        return;
-    }
     for (size_t i = 0, count = loaded_count(&s->loaded); i < count && !is_full(s); i++) {
-        loaded_peek(&s->loaded, backward ? count - 1 - i : i, &r);
-        if (!matches(s, &r) || !is_wanted(q, r.zxid, r.index, r.time_ms)) continue;
-        add_record(s, &r);
+        loaded_peek(&s->loaded, in_order(s, i, count), &r);
+        if (matches(s, &r) && is_wanted(s->q, r.zxid, r.index, r.time_ms))
+            add_record(s, &r);
+    }
+}
+
+static void add_records(struct scan *s, const struct part *p)
+{
+    if (!may_add(s, &p->covers)) return;
+    loaded_list(&s->loaded, p->block);
+    add_loaded(s);
+    for (size_t i = 0; p->stripes != 0 && i < p->segment->extents_count; i++) {
+        const struct extent *e =
+            &p->segment->extents[in_order(s, i, p->segment->extents_count)];
+
+        if ((e->stripes & p->stripes) == 0 || !may_add(s, &e->covers)) continue;
+        if (journal_load_extent(s->journal, p->segment, e, &s->loaded)) add_loaded(s);
+        else add_gap(s, e->covers);
     }
 }
 
@@ -212,21 +232,32 @@ static void apply_acl(struct guards *g, const struct history_record *r, uint64_t
     }
 }
 
-static void collect_acls(struct scan *s, const struct part *p, struct guards *g)
+static void apply_loaded_acls(const struct scan *s, struct guards *g)
 {
     struct history_record r;
 
-    if (p->covers.through < s->oldest || (p->segment != NULL && !p->segment->has_acl))
-        return;
-    if (!load(s, p)) {
-        g->lost_zxid = p->covers.through;
-        return;
-    }
     for (size_t i = 0; i < loaded_count(&s->loaded); i++) {
         loaded_peek(&s->loaded, i, &r);
         if (r.acl.len > 0 && r.zxid >= s->oldest &&
             is_within(r.path, s->q->path, s->q->recursive))
             apply_acl(g, &r, s->journal->seed);
+    }
+}
+
+static void collect_acls(struct scan *s, const struct part *p, struct guards *g)
+{
+    const uint64_t stripes = p->segment == NULL ? 0 : p->stripes & p->segment->acl_stripes;
+
+    if (p->covers.through < s->oldest) return;
+    loaded_list(&s->loaded, p->block);
+    apply_loaded_acls(s, g);
+    for (size_t i = 0; stripes != 0 && i < p->segment->extents_count; i++) {
+        const struct extent *e = &p->segment->extents[i];
+
+        if ((e->stripes & stripes) == 0 || e->covers.through < s->oldest) continue;
+        if (journal_load_extent(s->journal, p->segment, e, &s->loaded))
+            apply_loaded_acls(s, g);
+        else g->lost_zxid = e->covers.through;
     }
 }
 
@@ -268,6 +299,7 @@ bool journal_search(const struct journal *j, struct bytes recent, const struct s
     free(s.parts);
     loaded_fini(&s.loaded);
     buf_fini(&s.found);
+    buf_fini(&s.room);
     buf_fini(&room);
     return more;
 }

@@ -22,10 +22,17 @@ static void list(void *ctx, struct buf *numbers)
     }
 }
 
-static bool read_file(void *ctx, uint64_t number, struct buf *out)
+static bool read_file(void *ctx, uint64_t number, size_t offset, size_t len,
+                      struct buf *out)
 {
-    buf_put_bytes_raw(out, buf_bytes(file_of(ctx, number)));
-    return file_of(ctx, number)->len > 0;
+    struct memory_history *h = ctx;
+    const struct buf *file = file_of(h, number);
+
+    if (offset >= file->len) return false;
+    if (len > file->len - offset) len = file->len - offset;
+    buf_put(out, file->ptr + offset, len);
+    h->read_bytes += len;
+    return true;
 }
 
 static bool append(void *ctx, uint64_t number, struct bytes bytes)

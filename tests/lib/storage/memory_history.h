@@ -11,6 +11,7 @@ struct memory_history {
     struct buf *files; /* by number; an empty one does not exist */
     size_t files_count;
     bool is_full; /* writes fail */
+    size_t read_bytes;
     struct history_limits limits;
     struct recorder recorder;
     struct authors authors;

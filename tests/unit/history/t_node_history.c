@@ -247,6 +247,143 @@ static void a_queue_is_recorded_and_does_not_push_out_a_quiet_node(void)
     end();
 }
 
+/* Several segments of the default size. */
+static void begin_large(void)
+{
+    begin();
+    history.limits.bytes = 1 << 30;
+    memory_history_restart(&history);
+}
+
+static void create_others(unsigned count)
+{
+    char path[32];
+
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(path, sizeof path, "/other/n%u", (unsigned) zxid);
+        change(OP_CREATE, path, "a value");
+    }
+}
+
+static uint64_t newest_below(const char *path, uint64_t before)
+{
+    const struct search q = { .path = bytes_str(path),
+                              .zxid = zxid,
+                              .before = before,
+                              .limit = 1,
+                              .recursive = true };
+    struct buf found = { 0 };
+    struct history_record r = { 0 };
+
+    (void) memory_history_search(&history, &q, &found);
+    struct reader all = reader_of(buf_bytes(&found));
+
+    OK(record_peek(&all, &r));
+    buf_fini(&found);
+    return r.zxid;
+}
+
+static void a_search_reads_only_the_blocks_near_its_results(void)
+{
+    begin_large();
+    change(OP_CREATE, "/other", "");
+    create_others(10000);
+    change(OP_CREATE, "/a", "");
+    change(OP_CREATE, "/a/b", "");
+    create_others(10000);
+    apply(&protect, 1);
+    create_others(10000);
+    erase("n/other/n2");
+    for (int round = 0; round < 2; round++) {
+        settle(0);
+        history.read_bytes = 0;
+        STR(kinds("/a", true), "cC");
+        OK(history.journal.bytes > 2 << 20 && history.read_bytes < 12 * STRIPE_BYTES);
+        STR(kinds("/other/n2", false), "e");
+        STR(kinds("/other/n25000", false), "c");
+        IS(newest_below("/other", 25000), 24999);
+        memory_history_restart(&history);
+    }
+    create_others(3000);
+    erase("r/a");
+    STR(kinds("/a/b", false), "e");
+    end();
+}
+
+static void damage_hides_only_its_blocks_and_the_values_that_their_acls_may_protect(void)
+{
+    begin_large();
+    change(OP_CREATE, "/other", "");
+    change(OP_CREATE, "/a", "secret");
+    create_others(3000);
+    apply(&protect, 1);
+    settle(0);
+    struct buf *file = &history.files[JOURNAL_FILE_FIRST];
+
+    file->ptr[file->len - 1] ^= 1;
+    STR(kinds("/a", false), "GC");
+    end();
+}
+
+static void a_burst_above_the_limit_stores_only_its_newest_changes(void)
+{
+    begin();
+    change(OP_CREATE, "/other", "");
+    create_others(20000);
+    change(OP_CREATE, "/a", "");
+    memory_history_store(&history, true);
+    OK(history.journal.bytes <= LIMIT_BYTES);
+    STR(kinds("/a", false), "cg");
+    end();
+}
+
+/* Replaces a random part of the text with up to 20 letters. */
+static void edit(struct rng *rng, struct buf *text, struct bytes old)
+{
+    const size_t head = rng_below(rng, old.len + 1);
+    const size_t rest = head + rng_below(rng, (old.len - head) / 4 + 1);
+
+    buf_clear(text);
+    buf_put(text, old.ptr, head);
+    for (uint64_t i = rng_below(rng, 21); i > 0; i--)
+        buf_put_u8(text, (uint8_t) ('a' + rng_below(rng, 2)));
+    buf_put(text, old.ptr + rest, old.len - rest);
+}
+
+static void an_edited_value_is_returned_whole(void)
+{
+    struct buf old = { 0 }, new = { 0 }, found = { 0 };
+    struct search q = { .path = BYTES_LIT("/a"), .kind = SEARCH_AFTER_ZXID };
+    struct history_record r;
+    size_t wrong = 0;
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(1));
+    begin_large();
+    change(OP_CREATE, "/a", "x");
+    buf_put_u8(&old, 'x');
+    for (unsigned i = 0; i < 1000; i++) {
+        edit(&rng, &new, buf_bytes(&old));
+        apply(&(struct op){ .kind = OP_SET, .path = q.path, .data = buf_bytes(&new) }, 1);
+        memory_history_store(&history, true);
+        q.after = zxid - 1;
+        q.zxid = zxid;
+        (void) memory_history_search(&history, &q, &found);
+        struct reader all = reader_of(buf_bytes(&found));
+
+        wrong += !record_peek(&all, &r) || !record_decode_rest(&r) ||
+                 !bytes_equal(r.old, buf_bytes(&old)) ||
+                 !bytes_equal(r.new, buf_bytes(&new));
+        buf_clear(&old);
+        buf_put_bytes_raw(&old, buf_bytes(&new));
+    }
+    IS(wrong, 0);
+    buf_fini(&old);
+    buf_fini(&new);
+    buf_fini(&found);
+    end();
+}
+
 static void mutate(struct rng *rng, struct buf *bytes)
 {
     if (bytes->len == 0) return;
@@ -292,6 +429,10 @@ int main(void)
     TEST(a_later_acl_protects_earlier_values_after_the_deletion);
     TEST(a_deleted_directory_protects_its_children_also_without_its_own_history);
     TEST(a_queue_is_recorded_and_does_not_push_out_a_quiet_node);
+    TEST(a_search_reads_only_the_blocks_near_its_results);
+    TEST(damage_hides_only_its_blocks_and_the_values_that_their_acls_may_protect);
+    TEST(a_burst_above_the_limit_stores_only_its_newest_changes);
+    TEST(an_edited_value_is_returned_whole);
     TEST(damaged_files_and_notes_are_survived_and_reported);
     return tap_done();
 }
