@@ -186,6 +186,7 @@ static void encode(struct conn *c, uint64_t zxid, const struct changes *changes,
     c->is_notifying = true;
     c->wire->events(c, zxid, changes, f, count);
     c->is_notifying = false;
+    c->progress_ms = uv_now(c->service->loop); /* the events carry their zxid */
     if (out_queued(&c->out) > c->out_counted + LOAD_SMALL_OUTPUT_BYTES) conn_count_output(c);
     if (!has_responses) out_defer(&c->out, &c->service->deferred);
 }
