@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "core/base/check.h"
 #include "core/base/log.h"
@@ -322,11 +323,14 @@ static uint64_t scheduler_clock_us(void *ctx)
     return uv_hrtime() / 1000; /* libuv's clock, because the simulator replaces libuv */
 }
 
+/* Any burst of logins pauses the unauthenticated connections, which needs no action. */
 static void on_paused(void *ctx, void *user)
 {
     struct service *s = ctx;
+    const struct user_usage *usage = user;
 
-    share_hit(&s->user_shares, user, SHARE_WORK, NULL);
+    if (strcmp(usage->name, LOAD_UNAUTHENTICATED) != 0)
+        share_hit(&s->user_shares, usage, SHARE_WORK, NULL);
 }
 
 void service_init(struct service *s, uv_loop_t *loop, const struct config *config)

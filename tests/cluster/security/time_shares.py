@@ -5,6 +5,8 @@ Method: a new secured server for each rule. The rules check order, counters and 
 import contextlib
 import os
 import re
+import signal
+import socket
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -70,6 +72,26 @@ def replays_wait_for_their_users_share_of_time_and_miss_no_event():
         bob.call("delete_tree", deep)
         eve.call("watch", "/app/other", 1, recursive=True)
         assert_is_paused(own, eve, work)
+
+
+@rule
+def logins_are_not_reported_as_a_user_who_reached_a_limit():
+    def log_in_together():
+        clients = [own.tls.wrap_socket(socket.create_connection(own.addresses[0].split(":")))
+                   for _ in range(100)]
+        requests = pack([0, 1, "hello", [1, {"key": own.keys["bob"]}]])
+        requests += pack([0, 2, "ping", []]) * 500
+        os.kill(own.servers[0].pid, signal.SIGSTOP)
+        for client in clients:
+            with contextlib.suppress(OSError):  # on a slow machine, the first ones time out
+                client.sendall(requests)
+        os.kill(own.servers[0].pid, signal.SIGCONT)
+        for client in clients:
+            with client, contextlib.suppress(OSError):
+                client.recv(1)
+    with server() as (own, _, _):
+        log_in_together()
+        assert "unauthenticated)" not in repr(own.status(0)["limits_reached"])
 
 
 @rule
