@@ -221,7 +221,8 @@ def an_export_is_of_one_moment_and_undoes_no_write_to_zookeeper():
 
         relay.before_request = write_all
         copy("export", relay.address, "/moment")
-        relay.before_request = None
+        with relay.turn:
+            relay.before_request = None
     same(len({source.get(path) for path in paths}), 1)
     copy("export", ensemble, "/moment")
     write(source, "/moment/a", b"newer")
@@ -285,6 +286,7 @@ class Relay:
         self.listener, self.sockets = socket.create_server(("127.0.0.1", 0)), []
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
         self.open, self.before_request = threading.Event(), None
+        self.turn = threading.Lock()  # a command's last request can overlap the next command
         self.open.set()
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -301,8 +303,10 @@ class Relay:
     def forward(self, source, to, has_requests):
         try:
             while data := source.recv(1 << 16):
-                if has_requests and self.before_request:
-                    self.before_request()
+                if has_requests:
+                    with self.turn:
+                        if self.before_request:
+                            self.before_request()
                 to.sendall(data)
         except OSError:
             return
