@@ -147,12 +147,14 @@ tidelock_layer(history core/history tl_machine Threads::Threads)
 tidelock_layer(replica core/replica tl_resolver)
 tidelock_layer(log core/log tl_paxos Threads::Threads)
 tidelock_layer(state core/state tl_tree ${ROCKSDB_LIB} stdc++)
-# The one C++ file gets no sanitizers or link-time optimization, so it works with any C compiler.
+# The C++ files get no sanitizers or link-time optimization, so they work with any C compiler.
+# They use no RTTI, because some builds of RocksDB have none.
 enable_language(CXX)
 set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES 0) # the C compiler links, because the flags are for it
-add_library(rocks_cxx OBJECT core/state/rocks_stopped_key.cc)
+add_library(rocks_cxx OBJECT core/state/rocks_blocks.cc core/state/rocks_pinning.cc
+            core/state/rocks_stopped_key.cc)
 target_include_directories(rocks_cxx PRIVATE ${PROJECT_SOURCE_DIR})
-set_target_properties(rocks_cxx PROPERTIES COMPILE_OPTIONS "-O2;-fno-exceptions;-fno-lto" CXX_STANDARD 20
+set_target_properties(rocks_cxx PROPERTIES COMPILE_OPTIONS "-O2;-fno-exceptions;-fno-rtti;-fno-lto" CXX_STANDARD 20
                       POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden)
 target_sources(tl_state PRIVATE $<TARGET_OBJECTS:rocks_cxx>)
 tidelock_layer(lua "lua/sandbox;lua/api;lua/host" tl_resolver PkgConfig::LUA PkgConfig::TL_MSGPACK m)

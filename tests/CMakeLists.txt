@@ -47,7 +47,6 @@ wrap_functions(t_deferred_frames state_ahead state_ahead_cancel state_ahead_get 
 wrap_functions(t_key_commands credentials_take)
 wrap_functions(t_preempt lua_getinfo)
 wrap_functions(t_requests driver_queries)
-wrap_functions(t_rocks_blocks rocksdb_property_int)
 wrap_functions(t_rule_costs memcmp)
 wrap_functions(t_rule_writes rule_reader_init)
 wrap_functions(t_sorted_names memcmp)

@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/log.h"
 #include "core/base/os_time.h"
+#include "core/state/rocks_blocks.h"
 #include "core/state/rocks_inside.h"
 
 enum {
@@ -19,7 +20,7 @@ enum {
      * next level, plus some partly covered files. */
     END_FILES_BYTES = 4 * (2 * RECLAIM_FILE_BYTES),
     STEP_BYTES_MAX = 2 * RECLAIM_COMPACTION_BYTES + END_FILES_BYTES,
-    END_INDEXES_BYTES_MAX = (FILE_BYTES_PER_BYTE_MAX - 1) * END_FILES_BYTES,
+    END_INDEXES_BYTES_MAX = 2 * END_FILES_BYTES / BLOCK_BYTES_PER_INDEX_BYTE, /* B1 */
 };
 
 /* An earlier run may have left any amount of garbage. */
@@ -58,15 +59,12 @@ bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes)
            reclaim_phase(c) != RECLAIM_IDLE;
 }
 
-/* RocksDB does not count a file's index toward its size limit. It reports only those of open files,
- * so the estimate never shrinks. */
-static uint64_t step_bytes(struct rocks *r)
+/* RocksDB does not count a file's index toward its size limit. */
+static uint64_t step_bytes(const struct rocks *r)
 {
-    uint64_t indexes = rocks_index_bytes(r);
-
-    if (indexes > END_INDEXES_BYTES_MAX) indexes = END_INDEXES_BYTES_MAX;
-    if (indexes > r->reclaim.index_bytes) r->reclaim.index_bytes = indexes;
-    return STEP_BYTES_MAX + r->reclaim.index_bytes;
+    return STEP_BYTES_MAX + (r->index_bytes < END_INDEXES_BYTES_MAX
+                                 ? r->index_bytes
+                                 : END_INDEXES_BYTES_MAX);
 }
 
 /* Levels 0 and 1 are compacted together, however large they have grown. */

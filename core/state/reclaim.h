@@ -51,7 +51,6 @@ struct reclaim {
     _Atomic uint64_t retry_ms; /* when a failed reclaim is repeated; 0: none has failed */
     _Atomic uint64_t spare_bytes; /* reserved or free space that no compaction needs */
     uint64_t refill_bytes;        /* the writer's: the reserve's size before the release */
-    uint64_t index_bytes;         /* the writer's: what indexes add to one compaction */
     bool retried;                 /* the writer's */
 };
 

@@ -22,7 +22,7 @@
  * none, and cannot be opened for writing without any; then it is open for reading only, and
  * is opened anew once there is room:
  *
- *     SOUND -> BROKEN [write_gathered, rocks_open]   it found no space; also rocks_fit_blocks
+ *     SOUND -> BROKEN [write_gathered, rocks_open]   it found no space
  *     BROKEN -> ASKS  [may_write]                    the writer, once there is some and no compaction runs
  *     ASKS -> SOUND or BROKEN [rocks_mend]           the reader opens it anew
  *
@@ -73,7 +73,8 @@ struct rocks {
     uint64_t release_due_ms; /* for os_release_deleted_space() in the writer thread */
     uint64_t reopen_by_ms;   /* the writer's: until then it lets a compaction end; 0: unset */
     size_t largest;         /* the writer's: of what it has gathered so far */
-    size_t block_bytes, block_bytes_most; /* the writer's: of new files, and so far */
+    uint64_t index_bytes;   /* the writer's: of the indexes and filters of all files */
+    uint64_t cache_bytes_max; /* of `blocks`; tests lower it */
     bool refills_at_close; /* the reserve; not if a snapshot replaces the database */
     struct reserve reserve; /* the writer's */
     struct scrub audit;     /* the writer's */
@@ -113,6 +114,9 @@ struct rocks_effort {
 enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
                         enum kv_direction direction, struct rocks_effort *effort,
                         struct buf *key);
+/* True if the last rocks_seek() has found `key`. The value is as old as that seek's view, and borrowed
+ * until the next seek or refresh. */
+bool rocks_found_value(const struct rocks *r, struct bytes key, struct bytes *value);
 /* For threads beside the one that reads: reads a cell, or up to `count` behind `from` that
  * start with `prefix`, and forgets them. They are in memory then, for a while. The first
  * returns the cell's size. The second may stop among deleted keys, at `stop`, and then returns

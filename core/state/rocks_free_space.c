@@ -197,7 +197,7 @@ static bool keep_reserve(struct rocks *r)
 
 void rocks_look(struct rocks *r)
 {
-    bool room = may_write(r) && rocks_fit_blocks(r);
+    bool room = may_write(r);
 
     if (rocks_asks(r) || r->reopen_by_ms != 0)
         return; /* the database must be reopened first */

@@ -4,7 +4,7 @@
  *     rocks.c             reading
  *     rocks_seek.c        the event loop's iterator
  *     rocks_write.c       background flushes, filling a new state
- *     rocks_blocks.c      the size of blocks, which limits the memory for indexes
+ *     rocks_cache.c       the block cache, which limits the memory for indexes
  *     rocks_free_space.c  free disk space
  *     rocks_scrub.c       the checksum scrub
  *     rocks_copy.c        snapshots for peers
@@ -25,14 +25,17 @@ enum { SPACE_BYTES_MIN = 2 << 20 };
 /* A block ends early only if it holds over 1% of its size. At this size, even the shortest tombstone
  * of a node does. */
 enum { BLOCK_BYTES_MIN = 2048 };
+enum {
+    BLOCK_CACHE_DATA_BYTES = 4 << 20, /* small, because Tidelock has its own cache */
+    BLOCK_CACHE_BYTES_MAX =
+        256 << 20, /* holds the indexes of tens of millions of ordinary nodes */
+};
 
 /* For options that the C API lacks. One that this version of RocksDB does not know is ignored. */
 void rocks_set_by_name(rocksdb_options_t *o, const char *assignment);
-/* The memory for the indexes and filters of the open files. */
-uint64_t rocks_index_bytes(const struct rocks *r);
-/* Adapts the size of new blocks to that memory. It needs room for a small write. False: the database
- * must be reopened. */
-bool rocks_fit_blocks(struct rocks *r);
+rocksdb_cache_t *rocks_cache_new(void);
+/* Updates `index_bytes` and the settings of the cache. Call it after the files have changed. */
+void rocks_cache_fit(struct rocks *r);
 
 /* Exits the process if `error` is set, because a server that cannot use its state must not
  * respond. The next start recovers from the Paxos log. This is not a CHECK, since a disk

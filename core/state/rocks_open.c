@@ -12,9 +12,9 @@
 #include "core/base/check.h"
 #include "core/base/log.h"
 #include "core/base/os_descriptors.h"
+#include "core/state/rocks_blocks.h"
 
 enum {
-    BLOCK_CACHE_BYTES = 4 << 20,  /* small, because Tidelock has its own cache */
     WRITE_BUFFER_BYTES = 8 << 20, /* used only to fill a new state */
     WRITE_BUFFERS_MAX = 3,
     /* Bloom filter bits per key. With 14, 0.1% of the lookups of absent keys read a
@@ -87,17 +87,23 @@ static void set_options(struct rocks *r)
     rocksdb_block_based_table_options_t *t = r->table =
         rocksdb_block_based_options_create();
 
-    r->blocks = rocksdb_cache_create_lru(BLOCK_CACHE_BYTES);
+    r->blocks = rocks_cache_new();
+    r->cache_bytes_max = BLOCK_CACHE_BYTES_MAX;
     rocksdb_block_based_options_set_block_cache(t, r->blocks);
+    /* Otherwise each open file keeps its index and its filter in memory, without a limit. */
+    rocksdb_block_based_options_set_cache_index_and_filter_blocks(t, 1);
+    rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(t, 1);
     rocksdb_block_based_options_set_filter_policy(
         t, rocksdb_filterpolicy_create_bloom_full(BLOOM_BITS)); /* now owned by `t` */
     rocksdb_block_based_options_set_format_version(t, ROCKS_TABLE_FORMAT);
     /* Ends a block before a value that does not fit. A read of a small node would otherwise load
      * its large neighbor too. The value 100 would turn this off. */
     rocksdb_block_based_options_set_block_size_deviation(t, 99);
-    rocksdb_block_based_options_set_block_size(t, r->block_bytes = BLOCK_BYTES_MIN);
+    rocksdb_block_based_options_set_block_size(t, BLOCK_BYTES_MIN);
+    rocks_blocks_follow_keys(t);
     /* A seek lands on some block in every file. With each block's first key in the index, it need
-     * not load a large value that follows the keys that it looks for. */
+     * not load a large value that follows the keys that it looks for. A partitioned index has no
+     * first keys. */
     rocksdb_block_based_options_set_index_type(t, INDEX_WITH_FIRST_KEY);
     /* Shared prefixes in the index save about as much memory as the first keys take. */
     rocksdb_block_based_options_set_index_block_restart_interval(t, INDEX_RESTART_KEYS);
@@ -256,6 +262,22 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
     return db;
 }
 
+/* A seek reads no filter. This looks up the key directly after `first`, so as to load no value. */
+static void load_filter(const struct rocks *r, struct bytes first)
+{
+    struct buf key = { 0 };
+    char *error = NULL;
+
+    buf_put_bytes_raw(&key, first);
+    buf_put_u8(&key, 0);
+    rocksdb_pinnableslice_t *value =
+        rocksdb_get_pinned(r->db, r->reading, (const char *) key.ptr, key.len, &error);
+
+    if (value != NULL) rocksdb_pinnableslice_destroy(value);
+    if (error != NULL) rocksdb_free(error);
+    buf_fini(&key);
+}
+
 /* RocksDB opens a file at its first use, and reads its whole index then. One transaction could
  * meet hundreds of them. An error is left to the reader that needs the file. */
 static void open_files(const struct rocks *r)
@@ -274,6 +296,7 @@ static void open_files(const struct rocks *r)
         const char *key = rocksdb_livefiles_smallestkey(files, i, &len);
 
         rocksdb_iter_seek(it, key, len);
+        load_filter(r, bytes_of(key, len));
     }
     rocksdb_iter_destroy(it);
     rocksdb_readoptions_destroy(reading);
@@ -352,6 +375,7 @@ static int open_dir(struct rocks *r, const char *dir, bool is_stage, char *why,
     atomic_store(&r->phase, writes ? ROCKS_SOUND : ROCKS_BROKEN);
     make_tools(r);
     open_files(r);
+    rocks_cache_fit(r);
     rocks_scrub_open(r);
     return 0;
 }

@@ -1,5 +1,4 @@
-/* rocks_stopped_key.h -- the one function that RocksDB's C API lacks, and so the only C++ in the
- * project. Internal to core/state. */
+/* rocks_stopped_key.h -- a function that RocksDB's C API lacks. Internal to core/state. */
 #ifndef CORE_STATE_ROCKS_STOPPED_KEY_H
 #define CORE_STATE_ROCKS_STOPPED_KEY_H
 

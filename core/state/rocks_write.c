@@ -164,6 +164,7 @@ bool rocks_write(struct rocks *r)
     if (written && r->gathered.count > 0) {
         scrub_end(&r->audit);
         level0_note_flush(r);
+        rocks_cache_fit(r);
         reclaim_count_write(&r->reclaim);
         atomic_store(&r->reclaim.spare_bytes, 0); /* until rocks_look() has measured it */
     }
@@ -228,7 +229,6 @@ int rocks_put_cells(struct rocks *r, struct bytes cells, char *why, size_t why_s
                                (const char *) value.ptr, value.len);
         rocks_scrub_put(r, key, value);
     }
-    (void) rocks_fit_blocks(r); /* a lasting error fails the flush too */
     rocksdb_write(r->db, r->writing, batch, &error);
     rocksdb_writebatch_destroy(batch);
     return code_and_why(error, why, why_size);
