@@ -28,6 +28,7 @@ void cache_init(struct cache *c, size_t bytes_max)
                          .mask = TABLE_SIZE_MIN - 1 };
     while (c->table_size < bytes_max / CELL_USUAL) c->table_size *= 2;
     c->table = mem_zalloc(c->table_size * sizeof *c->table);
+    c->loans = mem_alloc(CACHE_LOANS_BYTES);
     list_init(&c->clock);
     absent_init(&c->absent);
 }
@@ -36,6 +37,7 @@ void cache_fini(struct cache *c)
 {
     LIST_EACH_SAFE(at, after, &c->clock) free(CONTAINER_OF(at, struct cache_cell, clock));
     free(c->table);
+    free(c->loans);
     absent_fini(&c->absent);
     quota_filter_fini(&c->quota_filter);
     *c = (struct cache){ 0 };
@@ -140,6 +142,16 @@ struct bytes cache_put(struct cache *c, struct bytes key, uint64_t hash,
     return cell_value(cell);
 }
 
+bool cache_lend(struct cache *c, struct bytes *value)
+{
+    if (value->len > CACHE_LOAN_BYTES_MAX || value->len > CACHE_LOANS_BYTES - c->loans_bytes)
+        return false;
+    if (value->len > 0) memcpy(c->loans + c->loans_bytes, value->ptr, value->len);
+    value->ptr = c->loans + c->loans_bytes;
+    c->loans_bytes += value->len;
+    return true;
+}
+
 void cache_renew(struct cache *c, struct bytes key, uint64_t hash, struct bytes value)
 {
     struct cache_cell **link = link_of(c, key, hash);
@@ -154,6 +166,7 @@ void cache_renew(struct cache *c, struct bytes key, uint64_t hash, struct bytes 
 
 void cache_trim(struct cache *c)
 {
+    c->loans_bytes = 0;
     while (c->bytes > c->bytes_max) {
         struct cache_cell *cell = LIST_FIRST(&c->clock, struct cache_cell, clock);
         if (cell->asked_for) {

@@ -16,6 +16,11 @@
 #include "core/state/absent.h"
 #include "core/state/quota_filter.h"
 
+enum {
+    CACHE_LOANS_BYTES = 1 << 20, /* for the nodes that walks read between two trims */
+    CACHE_LOAN_BYTES_MAX = 2048, /* a larger value is worth keeping */
+};
+
 struct cache_cell;
 
 struct cache {
@@ -27,6 +32,8 @@ struct cache {
     size_t buckets;    /* in use, from the start of the table */
     size_t mask;       /* covers the index of the last one */
     struct list clock; /* the next to be looked at first */
+    uint8_t *loans;    /* of cache_lend() */
+    size_t loans_bytes;
     struct absent absent;
     struct quota_filter quota_filter;
 };
@@ -39,6 +46,9 @@ bool cache_get(struct cache *c, struct bytes key, uint64_t hash, struct bytes *v
 /* Copies. Returns the value as the cache holds it. */
 struct bytes cache_put(struct cache *c, struct bytes key, uint64_t hash,
                        struct bytes value);
+/* Replaces `value` with a copy that lasts only until cache_trim(), and evicts nothing. False: the value
+ * is large, or there is no room. */
+bool cache_lend(struct cache *c, struct bytes *value);
 /* The key has changed; value.ptr NULL = it is gone. What was read before is likely to be
  * read again, so its new value is kept. */
 void cache_renew(struct cache *c, struct bytes key, uint64_t hash, struct bytes value);

@@ -191,3 +191,10 @@ enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
     buf_put_bytes_raw(key, iterator_key(r));
     return KV_FOUND;
 }
+
+bool rocks_found_value(const struct rocks *r, struct bytes key, struct bytes *value)
+{
+    if (r->iterator == NULL || !iterator_is_at(r, key)) return false;
+    value->ptr = (const uint8_t *) rocksdb_iter_value(r->iterator, &value->len);
+    return true;
+}

@@ -71,6 +71,9 @@ static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
     struct state *s = CONTAINER_OF(v, struct state, clean);
 
     if (!quota_filter_may_have(&s->cache.quota_filter, &s->rocks, key, v->seed, hash)) return false;
+    /* A walk reads each node that it has found, and would push all others out of the cache. The
+     * iterator is outdated only for keys that the frozen layer hides (behind_settle). */
+    if (rocks_found_value(&s->rocks, key, value) && cache_lend(&s->cache, value)) return true;
     if (cache_get(&s->cache, key, hash, value)) return true;
     *value = (struct bytes){ 0 };
     if (!node_filter_may_have(&s->behind.nodes, key, hash)) return false;
