@@ -321,8 +321,9 @@ uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx)
 
         if (call->release != NULL) commit_check(call);
         handle = asking_start(call, a);
-        if (call->release != NULL) commit_begin(call, a);
-        turn_wake(c);
+        if (call->release != NULL) commit_begin(call, a); /* its call_ask() sends both */
+        else if (call->sends_itself && client_core_output(c->core)->len > 0) turn_send(c);
+        else turn_wake(c);
     }
     client_unlock(c);
     call_fini(call);

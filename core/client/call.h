@@ -42,6 +42,7 @@ struct client_call {
     bool own_timeout;      /* timeout_ms is the caller's own, so a scope does not replace it */
     bool lacks_guard;      /* the application could have passed one */
     bool is_pause;         /* nothing is sent: it succeeds after stop_after_ms */
+    bool sends_itself;     /* its thread has nothing else to do: see turn_send() */
     uint64_t stop_after_ms; /* then it is cancelled and ends with ERR_TIMEOUT; NEVER_MS */
     struct call_grant grant;
     const tl_lock *release; /* of a transaction: the grant whose release follows it; or NULL */

@@ -1,13 +1,15 @@
 /* call_wait.c -- a blocking call is one with a callback that wakes the caller. */
+#include <errno.h>
 #include <stdio.h>
 
-#include "core/base/os_time.h"
+#include "core/base/check.h"
 #include "core/client/asking.h"
 
 struct waiter {
     struct list link; /* of the client's `waiting` */
     const struct call_out *out;
-    pthread_cond_t ended_signal;
+    tl_client *client;
+    sem_t ended_signal; /* it is posted once */
     uint64_t handle;
     unsigned interrupts; /* of the client, when it began */
     bool ended;
@@ -31,8 +33,8 @@ static void waiting_ended(void *ctx, const tl_result *r)
     w->result = (tl_result){
         .code = r->code, .message = w->message, .name = w->name, .maybe_done = r->maybe_done
     };
+    if (!w->ended) client_post_at_unlock(w->client, &w->ended_signal);
     w->ended = true;
-    pthread_cond_signal(&w->ended_signal);
 }
 
 void calls_interrupt(tl_client *c)
@@ -67,9 +69,18 @@ const char *call_cannot_wait(const tl_client *c)
                       : NULL;
 }
 
+/* Under the lock, which it releases while it waits. */
+static void await_end(struct waiter *w)
+{
+    client_unlock(w->client);
+    while (sem_wait(&w->ended_signal) != 0) CHECK(errno == EINTR);
+    client_lock(w->client);
+}
+
 int call_wait(struct client_call *call, const struct call_out *out)
 {
     struct waiter w = { .out = out,
+                        .client = call->client,
                         .result = { .code = ERR_CLOSED,
                                     .message = error_text(ERR_CLOSED),
                                     .name = error_name(ERR_CLOSED) } };
@@ -91,12 +102,12 @@ int call_wait(struct client_call *call, const struct call_out *out)
         client_unlock(c);
         return client_fail(ERR_CONFIG, why);
     }
-    os_cond_init(&w.ended_signal);
+    CHECK(sem_init(&w.ended_signal, 0, 0) == 0);
+    call->sends_itself = list_empty(&c->waiting); /* several calls share a write */
     list_push(&c->waiting, &w.link);
     w.handle = call_ask(call, waiting_ended, &w);
-    w.ended = w.handle == 0;
     if (w.interrupts != atomic_load(&c->interrupts)) turn_wake(c);
-    while (!w.ended) client_wait(c, &w.ended_signal, NEVER_MS);
+    if (w.handle != 0) await_end(&w);
     list_remove(&w.link);
     const bool is_stale =
         w.result.code == 0 && out->lock != NULL &&
@@ -107,7 +118,7 @@ int call_wait(struct client_call *call, const struct call_out *out)
         hold_forget_expired(c, out->lock->token);
     }
     client_unlock(c);
-    pthread_cond_destroy(&w.ended_signal);
+    sem_destroy(&w.ended_signal);
     if (is_stale) {
         *out->lock = (tl_lock){ 0 };
         if (out->value != NULL) {

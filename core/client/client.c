@@ -38,7 +38,18 @@ void client_lock(tl_client *c)
 void client_unlock(tl_client *c)
 {
     if (c->inherited) return;
+    sem_t *due = c->post_at_unlock;
+
+    c->post_at_unlock = NULL;
     CHECK(pthread_mutex_unlock(&c->lock) == 0);
+    if (due != NULL) CHECK(sem_post(due) == 0);
+}
+
+/* Only the latest post is delayed. */
+void client_post_at_unlock(tl_client *c, sem_t *semaphore)
+{
+    if (c->post_at_unlock != NULL) CHECK(sem_post(c->post_at_unlock) == 0);
+    c->post_at_unlock = semaphore;
 }
 
 /* Recursive, since callbacks, which run under it, call functions that take it. */
@@ -56,6 +67,7 @@ void client_wait(tl_client *c, pthread_cond_t *cond, uint64_t until_ms)
 {
     const uint64_t now = client_now_ms();
 
+    client_post_at_unlock(c, NULL); /* the wait releases the lock */
     if (until_ms == NEVER_MS) {
         pthread_cond_wait(cond, &c->lock);
         return;

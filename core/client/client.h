@@ -28,6 +28,7 @@
 #define CORE_CLIENT_CLIENT_H
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 
 #include "core/base/list.h"
@@ -117,6 +118,7 @@ struct tl_client {
     tl_session_state told;
     atomic_uint interrupts; /* how often tl_interrupt() was called */
     struct list waiting;    /* the calls that wait: struct waiter */
+    sem_t *post_at_unlock;  /* see client_post_at_unlock(); or NULL */
     struct list refused; /* asked, but no server will be: struct asking */
     uint32_t refused_serial;
     struct list limited; /* requests with a scope or a deadline: struct asking */
@@ -253,6 +255,11 @@ void turn_close(tl_client *c); /* the descriptors */
 void turn_run(tl_client *c, int wait_ms);
 /* Something new is to be sent or done: there shall be a turn. */
 void turn_wake(tl_client *c);
+/* Under the lock, instead of turn_wake(): sends the output on this thread if that is safe, and
+ * lets the next turn wait for the response or for a few milliseconds. */
+void turn_send(tl_client *c);
+/* Under the lock: wakes a thread when the lock is released, because that thread needs it next. */
+void client_post_at_unlock(tl_client *c, sem_t *semaphore);
 
 /* --- backlog.c --- */
 void backlog_advance(tl_client *c);

@@ -73,6 +73,7 @@ void commit_begin(const struct client_call *call, struct asking *a)
     a->commit->count = call->ops_count;
     call_release(&release, call->client, call->release);
     release.timeout_ms = CALL_LIMIT_NONE;
+    release.sends_itself = call->sends_itself;
     if (!release.is_pause) release.stop_after_ms = call->timeout_ms;
     (void) call_ask(&release, release_ended, a->commit);
 }

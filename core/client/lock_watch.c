@@ -188,7 +188,7 @@ static tl_lock_watcher *watcher_new(tl_client *c, const tl_lock *locks, size_t c
             c->core, client_now_ms(), read_bytes(&r, SIZE_MAX), w->token, on_end, w);
     }
     buf_fini(&nodes);
-    turn_wake(c);
+    turn_send(c);
     return w;
 }
 

@@ -2,6 +2,7 @@
  * be sent goes out. A client without a thread makes it in tl_process(), one with a thread makes
  * one after the other. */
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,11 @@
 #include "core/client/call.h"
 #include "core/client/descriptor.h"
 
-enum { EVENTS_MAX = 4 };
+enum {
+    EVENTS_MAX = 4,
+    /* After turn_send(). Only a turn computes the core's deadlines, so they can be this late. */
+    TURN_DELAY_MS = 5,
+};
 
 enum turn_source { SOURCE_WAKE = 1, SOURCE_TIMER, SOURCE_SOCKET, SOURCE_SECOND };
 
@@ -104,6 +109,29 @@ static void timer_await(tl_client *c, uint64_t next_ms)
     if (at >= c->timer_ms || c->inherited) return;
     c->timer_ms = at;
     must_be_open(timerfd_settime(c->timer_fd, TFD_TIMER_ABSTIME, &when, NULL) == 0);
+}
+
+/* In all other states, a turn has work to do before anything is sent. After a pause of the
+ * process, for example, it may have to end the session. */
+static bool is_idle(const tl_client *c)
+{
+    return c->has_thread && !c->woken && !c->in_turn && !c->ending && c->second == NULL &&
+           client_core_is_serving(c->core) && list_empty(&c->refused) &&
+           client_now_ms() < c->timer_ms;
+}
+
+void turn_send(tl_client *c)
+{
+    const bool sends = is_idle(c);
+
+    if (sends) connection_flush(&c->connection);
+    if (!sends || connection_events(&c->connection) != POLLIN) {
+        turn_wake(c);
+        return;
+    }
+    timer_await(c, client_now_ms() + TURN_DELAY_MS);
+    timer_await(c, c->limited_due_ms);
+    timer_await(c, c->holds_due_ms);
 }
 
 static void fd_empty(int fd)

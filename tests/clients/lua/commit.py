@@ -145,14 +145,18 @@ def the_result_waits_for_a_release_that_is_retried():
 def a_rejected_release_does_not_change_the_result_and_the_block_repeats_it():
     holder.do("""assert(c:create("/tidelock/recipes/picky", [[return {
         acquire = function(tx) tx:create("/obstacle", "") return tx:grant("/picky", nil, {}) end,
-        release = function(tx, args) tx:delete(args.path) tx:create("/obstacle", "") tx:delete("/obstacle") end
+        release = function(tx, args)
+          tx:delete(args.path) tx:create("/obstacle", "") tx:delete("/obstacle")
+        end
       }]], { parents = true }))""")
     for path, outcome in ("/landed", "/landed"), ("/missing/child", "no_node"):
         same(holder.do(f"""
             local seen
-            assert(assert(c:acquire("picky.acquire", nil, {{ release = "picky.release" }})):use(function(grant)
+            local grant = assert(c:acquire("picky.acquire", nil, {{ release = "picky.release" }}))
+            assert(grant:use(function()
               seen = create("{path}", grant) .. " " .. select(2, c:create("/fenced")).code
-              assert(c:stat("/picky") and c:delete("/obstacle", {{ guard = tidelock.UNGUARDED }}))
+              assert(c:stat("/picky"))
+              assert(c:delete("/obstacle", {{ guard = tidelock.UNGUARDED }}))
             end))
             return seen"""), f"{outcome} guard_failed")
         assert not exists("/picky")
