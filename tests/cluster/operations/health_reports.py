@@ -253,13 +253,14 @@ def a_frozen_follower() -> None:
     victim = next(i for i in SERVERS if i not in (observer, cluster.leader()))
     frozen.add(victim)
     os.kill(cluster.servers[victim].pid, signal.SIGSTOP)
+    browser.wait_for("voter not responding")  # first, because its links are given up after 9 s
     during = metrics_when(
         lambda m: value(m, "peer_responding", '{peer="%d"}' % (victim + 1)) == [0], tolerated=0)
     same(alerts(during), {"TidelockNextFailureIsAnOutage", "TidelockMemberDoesNotRespond",
                           "TidelockServerIsAway"})
     doctor_reports(2, "one more server failure", cluster.addresses[victim] + " does not respond")
     browser.wait_for("One more server failure will cause an outage",
-                     "Server %d does not respond" % (victim + 1), "voter not responding")
+                     "Server %d does not respond" % (victim + 1))
 
 
 @rule
