@@ -38,25 +38,35 @@ static void iterator_make(struct disk_view *d, struct bytes prefix)
     d->iterator = rocksdb_create_iterator(d->rocks->db, d->listing);
 }
 
+static struct bytes iterator_key(const struct disk_view *d)
+{
+    struct bytes key;
+
+    key.ptr = (const uint8_t *) rocksdb_iter_key(d->iterator, &key.len);
+    return key;
+}
+
+static bool is_at(const struct disk_view *d, struct bytes key)
+{
+    return rocksdb_iter_valid(d->iterator) && bytes_equal(iterator_key(d), key);
+}
+
 static bool seek(struct kv_view *v, struct bytes prefix, struct bytes from,
                  enum kv_direction direction, struct buf *key)
 {
     struct disk_view *d = CONTAINER_OF(v, struct disk_view, view);
-    struct bytes at;
 
     CHECK(direction == KV_FORWARD);
     if (d->iterator == NULL || !bytes_equal(buf_bytes(&d->prefix), prefix)) {
         iterator_make(d, prefix);
     }
-    rocksdb_iter_seek(d->iterator, (const char *) from.ptr, from.len);
+    /* A walk continues where the iterator stands, and a step is far cheaper than a seek. */
+    if (!is_at(d, from)) rocksdb_iter_seek(d->iterator, (const char *) from.ptr, from.len);
+    if (is_at(d, from)) rocksdb_iter_next(d->iterator);
     buf_clear(key);
-    for (; rocksdb_iter_valid(d->iterator); rocksdb_iter_next(d->iterator)) {
-        at.ptr = (const uint8_t *) rocksdb_iter_key(d->iterator, &at.len);
-        if (bytes_equal(at, from)) continue;
-        buf_put_bytes_raw(key, at);
-        return true;
-    }
-    return false;
+    if (!rocksdb_iter_valid(d->iterator)) return false;
+    buf_put_bytes_raw(key, iterator_key(d));
+    return true;
 }
 
 void disk_view_init(struct disk_view *d, const struct rocks *rocks)

@@ -50,17 +50,8 @@ enum rocks_phase { ROCKS_SOUND = 0, ROCKS_BROKEN, ROCKS_ASKS };
 enum { ROCKS_LOOK_MS = 200 }; /* between looks whether there is room again */
 #define ROCKS_AUDIT_NEVER UINT64_MAX /* for rocks_audit(): a period without end */
 
-struct rocks {
-    rocksdb_t *db;
-    rocksdb_options_t *options;
-    rocksdb_block_based_table_options_t *table;
-    rocksdb_cache_t *blocks;
-    rocksdb_readoptions_t *reading;
-    rocksdb_readoptions_t *listing;   /* bounded by `prefix` and `prefix_end` */
-    rocksdb_writeoptions_t *writing;  /* of a new state */
-    rocksdb_flushoptions_t *flushing; /* of a new state */
-    rocksdb_envoptions_t *files;
-    rocksdb_ingestexternalfileoptions_t *taking_in;
+struct rocks_cursor {
+    rocksdb_readoptions_t *listing; /* bounded by `prefix` and `prefix_end` */
     rocksdb_iterator_t *iterator; /* of `listing`; NULL: to be made anew when needed */
     struct buf prefix, prefix_end;
     /* No key lies between `sought` and the iterator's position, in that direction. 0: none yet. */
@@ -68,6 +59,20 @@ struct rocks {
     struct buf reached; /* takes the place of that position if the seek has paused */
     bool is_paused;
     enum kv_direction sought_direction;
+};
+
+struct rocks {
+    rocksdb_t *db;
+    rocksdb_options_t *options;
+    rocksdb_block_based_table_options_t *table;
+    rocksdb_cache_t *blocks;
+    rocksdb_readoptions_t *reading;
+    rocksdb_writeoptions_t *writing;  /* of a new state */
+    rocksdb_flushoptions_t *flushing; /* of a new state */
+    rocksdb_envoptions_t *files;
+    rocksdb_ingestexternalfileoptions_t *taking_in;
+    /* For the last two prefixes, so that a walk returns to a directory without a seek. */
+    struct rocks_cursor cursor, previous;
     struct sorted gathered; /* the writer's */
     bool failed; /* the writer's: the last write found no space, whatever the disk says */
     uint64_t release_due_ms; /* for os_release_deleted_space() in the writer thread */

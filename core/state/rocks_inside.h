@@ -52,6 +52,8 @@ static inline bool rocks_is_incomplete(const char *error)
            bytes_begin_with(bytes_str(error), BYTES_LIT("Result incomplete"));
 }
 
+/* Call rocks_refresh() first. */
+void rocks_cursor_fini(struct rocks_cursor *c);
 /* The key at which an iterator gave up after max_skippable_internal_keys. Returns false if
  * RocksDB cannot tell. */
 bool rocks_stopped_key(rocksdb_iterator_t *iterator, struct buf *key);

@@ -145,7 +145,6 @@ static void set_options(struct rocks *r)
 static void destroy_options(struct rocks *r)
 {
     if (r->reading != NULL) rocksdb_readoptions_destroy(r->reading);
-    if (r->listing != NULL) rocksdb_readoptions_destroy(r->listing);
     if (r->writing != NULL) rocksdb_writeoptions_destroy(r->writing);
     if (r->flushing != NULL) rocksdb_flushoptions_destroy(r->flushing);
     if (r->files != NULL) rocksdb_envoptions_destroy(r->files);
@@ -153,10 +152,8 @@ static void destroy_options(struct rocks *r)
     rocksdb_block_based_options_destroy(r->table);
     rocksdb_options_destroy(r->options);
     rocksdb_cache_destroy(r->blocks);
-    buf_fini(&r->prefix);
-    buf_fini(&r->prefix_end);
-    buf_fini(&r->sought);
-    buf_fini(&r->reached);
+    rocks_cursor_fini(&r->cursor);
+    rocks_cursor_fini(&r->previous);
     sorted_fini(&r->gathered);
     scrub_fini(&r->audit);
     free(r->dir);
@@ -168,7 +165,8 @@ static void destroy_options(struct rocks *r)
 static void make_tools(struct rocks *r)
 {
     r->reading = rocksdb_readoptions_create(); /* verifies the blocks' checksums */
-    r->listing = rocksdb_readoptions_create();
+    r->cursor.listing = rocksdb_readoptions_create();
+    r->previous.listing = rocksdb_readoptions_create();
     r->writing = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(r->writing, 1); /* the Paxos log provides durability */
     r->flushing = rocksdb_flushoptions_create();

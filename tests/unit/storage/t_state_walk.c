@@ -87,12 +87,30 @@ static void a_key_that_a_seek_has_found_shows_later_changes(void)
     state_close(s);
 }
 
+static void a_directory_that_a_walk_has_left_shows_later_changes(void)
+{
+    struct buf key = { 0 };
+
+    begin(3);
+    OK(kv_first(view(), BYTES_LIT("n/"), &key));
+    OK(kv_first(view(), BYTES_LIT("h"), &key));
+    slot = 2;
+    put("n/00002", "new");
+    flush();
+    settle();
+    OK(kv_seek(view(), BYTES_LIT("n/"), BYTES_LIT("n/00001"), KV_FORWARD, &key));
+    OK(holds("n/00002", "new"));
+    buf_fini(&key);
+    state_close(s);
+}
+
 int main(void)
 {
     if (!rig_begin("t_state_walk")) return 1;
     TEST(a_walk_needs_no_lookup_and_evicts_nothing);
     TEST(the_values_of_a_long_walk_stay_until_the_turn_ends);
     TEST(a_key_that_a_seek_has_found_shows_later_changes);
+    TEST(a_directory_that_a_walk_has_left_shows_later_changes);
     rig_end();
     return tap_done();
 }
