@@ -12,12 +12,13 @@ import shutil
 import signal
 import subprocess
 import sys
+from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
-from tidelock import (PATIENT, SECURITY, TIDELOCK, Closed, Connection, Server, Skip,  # noqa: E402
-                      begin, free_port, make_folder, refusal, rule, run, same, wait_for,
-                      wait_reads)
+from tidelock import (PATIENT, SECURITY, TIDELOCK, Closed, Connection, Refused,  # noqa: E402
+                      Server, Skip, begin, free_port, make_folder, refusal, rule, run, same,
+                      wait_for, wait_reads)
 import zk_client as zk  # noqa: E402
 
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
@@ -121,14 +122,31 @@ def wait_taken(c: Connection) -> None:
              "writes are taken again", SOON)
 
 
+def served(c: Connection, method: str, *args: Any, **options: Any) -> Any:
+    """The result, or the name of the error. A leader whose disk fills up hands over, and requests
+    fail with no_quorum if the successor's sync is slow."""
+    def outcome() -> list[Any]:
+        try:
+            return [c.call(method, *args, **options)]
+        except Refused as error:
+            return [] if error.name == "no_quorum" else [error.name]
+    return wait_for(outcome, "a leader serves " + method, SOON)[0]
+
+
+def succeeds(c: Connection, method: str, *args: Any, **options: Any) -> Any:
+    result = served(c, method, *args, **options)
+    assert not isinstance(result, str), "%s %r fails with %s" % (method, args, result)
+    return result
+
+
 def go_on_without_room(c: Connection, first: int, end: int) -> None:
     """Checks the operations that must work on a full disk."""
-    opened = c.call("session.open", timeout_ms=20000)
+    opened = succeeds(c, "session.open", timeout_ms=20000)
     for number in range(first, end):
-        same(refusal(c, "delete", name_of(number)), "ok", "deleting " + name_of(number))
-        same(refusal(c, "get", name_of(number)), "no_node", "a strong read")
-    same(refusal(c, "session.renew", opened["id"]), "ok", "session.renew")
-    same(refusal(c, "session.close", opened["id"]), "ok", "session.close")
+        succeeds(c, "delete", name_of(number))
+        same(served(c, "get", name_of(number)), "no_node", "a strong read")
+    succeeds(c, "session.renew", opened["id"])
+    succeeds(c, "session.close", opened["id"])
 
 
 @rule
