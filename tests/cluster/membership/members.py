@@ -14,14 +14,14 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Server, begin, free_port, make_folder, refusal, rule, run,
-                      same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Server, begin, free_port, make_folder, refusal,
+                      rule, run, same, wait_for)
 from writers import Writer, get_on, stop_all
 
 STEPS = 20
 
 begin(240)
-cluster = Cluster(1)
+cluster = Cluster(1, *PATIENT)
 
 
 class Steady(Writer):
