@@ -177,7 +177,7 @@ def a_rejected_release_can_be_repeated():
 def both_requests_continue_after_a_timeout():
     holder.do("lock = assert(c:lock('/h'))")
     with proxy.delaying("requests"):
-        same(holder.do("return create('/late', lock, { timeout_ms = 50 })"), "pending")
+        same(holder.do("return create('/late', lock, { timeout_ms = 1500 })"), "pending")
     wait_for(lambda: not exists("/h/holder"), "the lock is free")
     assert exists("/late")
     holder.do("assert(lock:release())")

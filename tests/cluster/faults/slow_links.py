@@ -1,7 +1,7 @@
 """slow_links.py -- large writes on slow links cost neither the leader nor a session, and distant
 servers form a cluster.
 
-Method: three servers with TLS reach each other through relays of 10 Mbit/s. The election timeouts
+Method: three servers with TLS reach each other through relays of 7 Mbit/s. The election timeouts
 are long enough for a busy machine, and the large write takes longer than they do.
 """
 import os
@@ -20,9 +20,9 @@ from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, begin,  # n
 
 IDS = (1, 2, 3)
 VALUE = bytes(950000)
-SLOW = 10e6 / 8
+SLOW = 7e6 / 8
 TIMEOUTS = ("--heartbeat-ms", "100", "--election-min-ms", "1000", "--election-max-ms", "1300")
-SESSION_MS = 2000
+SESSION_MS = 3000  # below the large write; a follower rejects a renewal after a third of it
 
 begin(120)
 folder = make_folder()
