@@ -2,7 +2,8 @@
  * them.
  *
  * The entries of a backup are in key order, so two backups of any size are compared in
- * one merging pass. */
+ * one merging pass. Large data follows the nodes (core/tree/node.h), so a change that keeps its
+ * length is reported last. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -13,16 +14,22 @@
 #include "cli/common/report.h"
 #include "core/backup/census.h"
 #include "core/base/errors.h"
+#include "core/base/os_time.h"
 
 enum { FLUSH_BYTES = 65536 };
 
-/* An iterator over the nodes of one backup. */
+/* An iterator over the nodes of one backup, and then over their large data. */
 struct nodes {
     struct backup_file file;
     struct reader cells;
-    struct bytes key; /* the current node's key; ptr is NULL at the end */
-    struct node node;
+    struct bytes key; /* the current cell's key; ptr is NULL at the end */
+    struct node node; /* for large data, only node.data is valid */
 };
+
+static bool is_data_key(struct bytes key)
+{
+    return key.ptr[0] == 'o';
+}
 
 /* Returns 0, or prints the error and returns the exit status. */
 static int nodes_next(struct nodes *n)
@@ -32,6 +39,8 @@ static int nodes_next(struct nodes *n)
 
     for (;;) {
         while (backup_cell_next(&n->cells, &n->key, &value)) {
+            n->node.data = value;
+            if (is_data_key(n->key)) return 0;
             if (n->key.ptr[0] != 'n') continue;
             code = node_decode(value, &n->node);
             return code == 0 ? 0 : backup_file_fail_node(&n->file, code);
@@ -66,6 +75,9 @@ struct diff {
     struct bytes within;
     struct buf text, path;
     uint64_t count;
+    /* The data keys of nodes that are equal except perhaps for large data. If one backup has that
+     * data in the node, the value is its hash. */
+    struct kv_overlay undecided;
 };
 
 static int put_change(struct diff *d, struct bytes key, char sign, const char *word)
@@ -87,12 +99,41 @@ static int put_change(struct diff *d, struct bytes key, char sign, const char *w
     return status;
 }
 
-/* Ignores changes to the list of children, because each child is reported separately. */
-static bool is_changed(const struct node *a, const struct node *b)
+static void decide_later(struct diff *d)
 {
+    const struct node *a = &d->before.node, *b = &d->after.node;
+    const struct node *whole = node_lacks_data(a) ? b : a;
+    const uint64_t hash =
+        node_lacks_data(whole) ? 0 : hash_keyed(whole->data, d->undecided.view.seed);
+    uint8_t room[NODE_KEY_BYTES_MAX];
+
+    kv_put(&d->undecided, node_data_key(room, d->before.key), bytes_of(&hash, sizeof hash),
+           0);
+}
+
+/* Ignores changes to the list of children, because each child is reported separately. */
+static bool is_changed(struct diff *d)
+{
+    const struct node *a = &d->before.node, *b = &d->after.node;
+
     if (a->czxid != b->czxid || a->owner != b->owner) return true;
-    if (!bytes_equal(a->acl, b->acl)) return true;
+    if (!bytes_equal(a->acl, b->acl) || a->data.len != b->data.len) return true;
+    if (node_lacks_data(a) || node_lacks_data(b)) {
+        decide_later(d);
+        return false;
+    }
     return (a->data.ptr == NULL) != (b->data.ptr == NULL) || !bytes_equal(a->data, b->data);
+}
+
+static bool is_data_changed(struct diff *d, const struct nodes *n, bool is_in_both)
+{
+    struct bytes kept;
+
+    if (!kv_get(&d->undecided.view, n->key, &kept)) return false;
+    if (is_in_both) return !bytes_equal(d->before.node.data, d->after.node.data);
+    const uint64_t hash = hash_keyed(n->node.data, d->undecided.view.seed);
+
+    return !bytes_equal(kept, bytes_of(&hash, sizeof hash));
 }
 
 static int diff_step(struct diff *d)
@@ -101,11 +142,16 @@ static int diff_step(struct diff *d)
     const int order = a->key.ptr == NULL   ? 1
                       : b->key.ptr == NULL ? -1
                                            : bytes_cmp(a->key, b->key);
+    const struct nodes *first = order <= 0 ? a : b;
     int status = 0;
 
-    if (order < 0) status = put_change(d, a->key, '-', "deleted");
-    if (order > 0) status = put_change(d, b->key, '+', "created");
-    if (order == 0 && is_changed(&a->node, &b->node)) {
+    if (is_data_key(first->key)) {
+        if (is_data_changed(d, first, order == 0))
+            status = put_change(d, first->key, '~', "changed");
+    } else if (order != 0) {
+        status = order < 0 ? put_change(d, a->key, '-', "deleted")
+                           : put_change(d, b->key, '+', "created");
+    } else if (is_changed(d)) {
         status = put_change(d, a->key, '~', "changed");
     }
     if (status == 0 && order <= 0) status = nodes_next(a);
@@ -135,11 +181,13 @@ int command_backup_diff(const struct options *o)
     d = mem_zalloc(sizeof *d);
     d->o = o;
     d->within = bytes_str(within);
+    kv_overlay_init(&d->undecided, NULL, os_seed());
     status = nodes_open(&d->before, o, o->words[0]);
     if (status == 0) status = nodes_open(&d->after, o, o->words[1]);
     if (status == 0) status = diff_all(d);
     backup_file_close(&d->after.file);
     backup_file_close(&d->before.file);
+    kv_overlay_fini(&d->undecided);
     buf_fini(&d->text);
     buf_fini(&d->path);
     free(d);
@@ -163,6 +211,18 @@ static int print_data(const struct options *o, struct bytes data)
     return report_print(o->command, &text);
 }
 
+/* Moves on to the cell with this key. Without one, it reports that the node is missing. */
+static int nodes_find(struct nodes *n, const struct options *o, struct bytes key)
+{
+    int status = 0;
+
+    while (status == 0 && n->key.ptr != NULL && bytes_cmp(n->key, key) < 0)
+        status = nodes_next(n);
+    if (status != 0 || bytes_equal(n->key, key)) return status;
+    return report_error(o->command, is_data_key(key) ? ERR_DAMAGED : ERR_NO_NODE,
+                        o->words[1]);
+}
+
 int command_backup_get(const struct options *o)
 {
     struct nodes *n;
@@ -173,14 +233,10 @@ int command_backup_get(const struct options *o)
     n = mem_zalloc(sizeof *n);
     node_key(&key, bytes_str(o->words[1]));
     status = nodes_open(n, o, o->words[0]);
-    while (status == 0 && n->key.ptr != NULL && bytes_cmp(n->key, buf_bytes(&key)) < 0) {
-        status = nodes_next(n);
-    }
-    if (status == 0 && n->key.ptr != NULL && bytes_equal(n->key, buf_bytes(&key))) {
-        status = print_data(o, n->node.data);
-    } else if (status == 0) {
-        status = report_error(o->command, ERR_NO_NODE, o->words[1]);
-    }
+    if (status == 0) status = nodes_find(n, o, buf_bytes(&key));
+    if (status == 0 && node_lacks_data(&n->node))
+        status = nodes_find(n, o, node_data_key(key.ptr, buf_bytes(&key)));
+    if (status == 0) status = print_data(o, n->node.data);
     backup_file_close(&n->file);
     buf_fini(&key);
     free(n);

@@ -24,7 +24,7 @@ enum {
 static bool is_needed(const struct past_state *s, struct bytes key, struct buf *path)
 {
     if (s->target.archive != NULL || key.ptr[0] == 'm') return true;
-    if (key.ptr[0] != 'n') return false;
+    if (key.ptr[0] != 'n' && key.ptr[0] != 'o') return false;
     node_key_path(path, key);
     return path_is_within(buf_bytes(path), s->top) ||
            path_is_within(buf_bytes(path), BYTES_LIT(STORED_ACL_ROOT));

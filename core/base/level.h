@@ -10,9 +10,9 @@
 #ifndef CORE_BASE_LEVEL_H
 #define CORE_BASE_LEVEL_H
 
-enum { LEVEL_FIRST = 1, LEVEL_SERVED = 3, LEVEL_NEWEST = 3 };
+enum { LEVEL_FIRST = 1, LEVEL_SERVED = 3, LEVEL_NEWEST = 4 };
 
-/* The level that release 0.3.0 introduced, for the code that decodes and applies stored data. */
-enum { LEVEL_0_3 = 3 };
+/* The levels that releases introduced, for the code that decodes and applies stored data. */
+enum { LEVEL_0_3 = 3, LEVEL_0_5 = 4 };
 
 #endif

@@ -29,12 +29,12 @@ bool acl_auth_hides_event(struct tx *t, const struct script_call *call)
     if (call->event == NULL || call->event->path.len == 0) return false;
     if (t->who == NULL && !t->acls.is_anonymous) return false;
     const struct bytes path = call->event->path;
-    const bool exists = node_find(&t->over.view, path, &n);
+    const bool exists = node_read_head(&t->over.view, path, &n);
 
     if (exists && hides(t, path, &n)) return true;
     if (t->tally.private_deleted_zxid != t->zxid) return false;
     /* A deleted node's ACL is only in the state below, and lost if the transaction created it. */
-    return node_find(t->permissions->state, path, &n) ? hides(t, path, &n) : !exists;
+    return node_read_head(t->permissions->state, path, &n) ? hides(t, path, &n) : !exists;
 }
 
 void acl_auth_redact(struct script_result *out)

@@ -75,7 +75,7 @@ static uint64_t lock_add(struct resolver *r, struct bytes path)
     struct buf key = { 0 };
     struct node n;
 
-    if (!node_find(&r->pending.view, path, &n) || n.expires == 0) return 0;
+    if (!node_read_head(&r->pending.view, path, &n) || n.expires == 0) return 0;
     node_expiry_key(&key, n.expires, path);
     kv_put(&r->expiring->locks, buf_bytes(&key), BYTES_LIT(""), 0);
     buf_fini(&key);
@@ -219,7 +219,7 @@ static enum expiry_step step_containers(struct resolver *r, struct buf *key)
     if (r->tally.expires_first > horizon_ms || seek_after(r, at, key) != KV_FOUND ||
         deadline_of(key) > horizon_ms)
         return EXPIRY_DONE;
-    CHECK(node_find(&r->pending.view, node_expiry_key_path(buf_bytes(key)), &n)); /* T5 */
+    CHECK(node_read_head(&r->pending.view, node_expiry_key_path(buf_bytes(key)), &n)); /* T5 */
     if (n.life == NODE_GRACE_CONTAINER && node_try(r, key, at, EXPIRY_ALL) == EXPIRY_PUT_OFF)
         return EXPIRY_PUT_OFF;
     key_set(at, key);

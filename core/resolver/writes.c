@@ -58,8 +58,9 @@ static void put_part(struct resolver *r, const struct want *w, const struct done
     if (part.kind == WANT_CREATE) part.path = stat_of;
     if (stat_of.ptr != NULL) {
         /* It was just written or checked, by a right of its own. */
-        part.has_stat = done->has_written ? tx_find_written(&r->tx, stat_of, &n)
-                                          : node_find(&r->tx.over.view, stat_of, &n);
+        part.has_stat = done->has_written     ? tx_find_written(&r->tx, stat_of, &n)
+                        : w->kind == WANT_GET ? node_find(&r->tx.over.view, stat_of, &n)
+                                              : node_read_head(&r->tx.over.view, stat_of, &n);
         CHECK(part.has_stat || reads);
         if (part.has_stat) part.stat = node_stat(&n);
         if (part.has_stat && w->kind == WANT_GET) part.data = n.data;

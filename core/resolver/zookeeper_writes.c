@@ -53,7 +53,8 @@ static int check_acl(struct resolver *r, struct bytes path, enum acl_permission 
     struct zookeeper_write *z = r->zookeeper;
     struct node n;
 
-    if (!node_read(&r->tx.over.view, path, &n)) return 0; /* the want itself will fail */
+    if (!node_read_head(&r->tx.over.view, path, &n))
+        return 0; /* the want itself will fail */
     const struct bytes acl = n.acl;
     uint64_t steps = 0;
     const bool allowed = acl_allows(acl, z->identities, permission, &steps);
@@ -82,7 +83,7 @@ static int admit_create(struct resolver *r, struct want *w)
     if ((w->flags & TX_SEQUENTIAL) == 0 && path_check_long(w->path) != 0) {
         if (path_check_long(parent) != 0) return ERR_NO_NODE;
         if (tx_ask(&r->tx, PERMISSION_CREATE, parent) != 0) return ERR_NOT_PERMITTED;
-        if (!node_find(&r->tx.over.view, parent, &n)) return ERR_NO_NODE;
+        if (!node_read_head(&r->tx.over.view, parent, &n)) return ERR_NO_NODE;
     }
     if ((w->flags & TX_SEQUENTIAL) != 0 && (w->flags & TX_EPHEMERAL) != 0 &&
         zookeeper_lock_meets_native(&r->tx.over.view, w->path))

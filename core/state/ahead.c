@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/os_time.h"
 #include "core/state/disk_view.h"
+#include "core/tree/node.h"
 
 enum {
     /* The system counts in blocks of 512 bytes. The loop may wait for so much in a window:
@@ -140,6 +141,24 @@ static struct state_ahead *next(struct ahead *a)
 
 /* --- the threads --- */
 
+/* A small cell goes to `values`, unless that is NULL. Returns the size of what it has read. */
+static size_t read_cell(struct rocks *r, struct bytes key, bool with_data, struct buf *values)
+{
+    uint8_t room[NODE_KEY_BYTES_MAX];
+    struct bytes value;
+    rocksdb_pinnableslice_t *slice = rocks_get(r, key, &value);
+
+    if (slice == NULL) return 0;
+    if (values != NULL && value.len <= VALUE_BYTES_MAX) {
+        buf_put_bytes(values, key);
+        buf_put_bytes(values, value);
+    }
+    const bool lacks_data = with_data && node_cell_lacks_data(value);
+
+    rocksdb_pinnableslice_destroy(slice);
+    return value.len + (lacks_data ? rocks_touch(r, node_data_key(room, key)) : 0);
+}
+
 /* False: it stopped among deleted keys, and continues there in the next slice. */
 static bool read_list(struct rocks *r, struct state_ahead *ask, struct bytes key, size_t prefix_len,
                       uint64_t count)
@@ -165,7 +184,7 @@ static bool read_cells(struct rocks *r, struct state_ahead *ask)
         const struct bytes key = read_bytes(&from, SIZE_MAX);
 
         CHECK(!from.bad && prefix <= key.len);
-        if (count == 0) ask->read_bytes += rocks_touch(r, key);
+        if (count == 0) ask->read_bytes += read_cell(r, key, prefix == AHEAD_WITH_DATA, NULL);
         else if (!read_list(r, ask, key, (size_t) prefix, count)) break;
         ask->at = ask->cells.len - reader_left(&from);
     }
@@ -204,18 +223,9 @@ static size_t read_claimed(struct rocks *r, const struct state_ahead *ask, struc
          reader_left(&from) > 0 && !atomic_load(&ask->is_abandoned);) {
         const uint64_t count = read_uint(&from), prefix = read_uint(&from);
         const struct bytes key = read_bytes(&from, SIZE_MAX);
-        struct bytes value;
 
-        CHECK(!from.bad && count == 0 && prefix == 0);
-        rocksdb_pinnableslice_t *slice = rocks_get(r, key, &value);
-
-        if (slice == NULL) continue;
-        if (value.len <= VALUE_BYTES_MAX) {
-            buf_put_bytes(values, key);
-            buf_put_bytes(values, value);
-        }
-        bytes += value.len;
-        rocksdb_pinnableslice_destroy(slice);
+        CHECK(!from.bad && count == 0);
+        bytes += read_cell(r, key, prefix == AHEAD_WITH_DATA, values);
     }
     return bytes;
 }

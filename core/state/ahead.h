@@ -27,6 +27,9 @@
 /* Walks can read a hundred megabytes, so they leave some threads to writes and peers. */
 enum { AHEAD_THREADS = 4, AHEAD_WALKING_MAX = 2 };
 
+/* In an ask for one node's cell, in place of a list's prefix length: its data is needed too. */
+enum { AHEAD_WITH_DATA = 1 };
+
 struct ahead {
     struct rocks *rocks;
     void (*on_done)(void *ctx); /* on a thread of ours: wakes the loop */

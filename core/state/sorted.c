@@ -35,7 +35,7 @@ static struct bytes siblings_prefix(struct bytes key)
     const uint8_t *zero = NULL;
 
     if (key.len > 0 && key.ptr[0] == 't') return bytes_of(key.ptr, 1);
-    if (key.len > 0 && key.ptr[0] == 'n') zero = memchr(key.ptr, 0, key.len);
+    if (key.len > 0 && (key.ptr[0] == 'n' || key.ptr[0] == 'o')) zero = memchr(key.ptr, 0, key.len);
     return bytes_of(key.ptr, zero == NULL ? 0 : (size_t) (zero - key.ptr) + 1);
 }
 

@@ -19,6 +19,7 @@
 #include "core/state/rocks_inside.h"
 #include "core/state/stage.h"
 #include "core/state/compactor.h"
+#include "core/tree/node.h"
 
 enum {
     /* A written layer renews the cache in so many turns or somewhat more; in fewer when the
@@ -431,17 +432,32 @@ static void put_cells(struct buf *cells, uint64_t count, size_t prefix_len, stru
     buf_put_bytes(cells, key);
 }
 
-void state_ahead_get(struct state *s, struct buf *cells, struct bytes key)
+static bool needs_disk(struct state *s, struct bytes key)
 {
     const uint64_t hash = kv_hash(key, s->config.seed);
     struct bytes value;
 
-    if (kv_overlay_changes(&s->dirty, key, hash)) return;
-    if (kv_overlay_changes(&s->behind.frozen, key, hash)) return;
-    if (!node_filter_may_have(&s->behind.nodes, key, hash)) return;
-    if (absent_has(&s->cache.absent, key, hash)) return;
-    if (!quota_filter_may_have(&s->cache.quota_filter, &s->rocks, key, s->config.seed, hash)) return;
-    if (!cache_get(&s->cache, key, hash, &value)) put_cells(cells, 0, 0, key);
+    if (kv_overlay_changes(&s->dirty, key, hash)) return false;
+    if (kv_overlay_changes(&s->behind.frozen, key, hash)) return false;
+    if (!node_filter_may_have(&s->behind.nodes, key, hash)) return false;
+    if (absent_has(&s->cache.absent, key, hash)) return false;
+    if (!quota_filter_may_have(&s->cache.quota_filter, &s->rocks, key, s->config.seed, hash)) return false;
+    return !cache_get(&s->cache, key, hash, &value);
+}
+
+void state_ahead_get(struct state *s, struct buf *cells, struct bytes key)
+{
+    if (needs_disk(s, key)) put_cells(cells, 0, 0, key);
+}
+
+void state_ahead_get_node(struct state *s, struct buf *cells, struct bytes key)
+{
+    uint8_t room[NODE_KEY_BYTES_MAX];
+    struct bytes cell;
+
+    if (needs_disk(s, key)) put_cells(cells, 0, AHEAD_WITH_DATA, key);
+    else if (kv_get(&s->dirty.view, key, &cell) && node_cell_lacks_data(cell))
+        state_ahead_get(s, cells, node_data_key(room, key));
 }
 
 void state_ahead_list(struct buf *cells, struct bytes prefix, struct bytes from,

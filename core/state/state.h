@@ -123,6 +123,8 @@ struct state_ahead {
 
 /* Adds a cell, unless it is in memory. */
 void state_ahead_get(struct state *s, struct buf *cells, struct bytes key);
+/* The same for a node's cell and, if that lacks the data, for the data's cell (core/tree/node.h). */
+void state_ahead_get_node(struct state *s, struct buf *cells, struct bytes key);
 /* Adds up to `count` cells behind `from` that start with `prefix`, as `from` does. */
 void state_ahead_list(struct buf *cells, struct bytes prefix, struct bytes from,
                       uint64_t count);

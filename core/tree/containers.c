@@ -101,7 +101,7 @@ static bool is_left_empty(struct tx *t, struct bytes path)
 {
     struct node n;
 
-    if (path_is_root(path) || !node_read(&t->over.view, path, &n)) return false;
+    if (path_is_root(path) || !node_read_head(&t->over.view, path, &n)) return false;
     if (is_empty_container(&n)) return true;
     if (t->resumes_cleanup)
         tx_charge(t, cost_of_load(&n)); /* else it has just been changed */
@@ -174,7 +174,8 @@ static void drop_needless(struct tx *t, struct buf *paths)
         if (kv_overlay_changes(&t->over, cell, kv_hash(cell, t->over.view.seed))) {
             if (kv_get(&seen.view, cell, &unused)) continue;
             kv_put(&seen, cell, BYTES_LIT(""), 0);
-            if (!node_find(&t->over.view, path, &n) || !is_empty_container(&n)) continue;
+            if (!node_read_head(&t->over.view, path, &n) || !is_empty_container(&n))
+                continue;
         }
         buf_put_bytes(&needed, path);
     }

@@ -9,11 +9,13 @@ enum {
     FORMAT_PLAIN = 1,
     FORMAT_WITH_LIFE = 2,
     FORMAT_WITH_ACL = 3,
+    FORMAT_APART = 4,
     FLAG_NULL = 1,
     HEAD_BYTES = 80,
     LIFE_BYTES = 16,
+    LENGTH_BYTES = 4,
 };
-static_assert(HEAD_BYTES + LIFE_BYTES == NODE_HEAD_BYTES_MAX, "the longest head");
+static_assert(HEAD_BYTES + LIFE_BYTES + LENGTH_BYTES == NODE_HEAD_BYTES_MAX, "the longest head");
 
 bool node_is_container(const struct node *n)
 {
@@ -145,11 +147,25 @@ struct bytes node_expiry_key_path(struct bytes key)
     return node_owner_key_path(key); /* they are of one form */
 }
 
+struct bytes node_data_key(uint8_t *room, struct bytes key)
+{
+    CHECK(key.len > 0 && key.len <= NODE_KEY_BYTES_MAX);
+    memmove(room, key.ptr, key.len);
+    room[0] = 'o';
+    return bytes_of(room, key.len);
+}
+
+bool node_cell_lacks_data(struct bytes cell)
+{
+    return cell.len > 0 && cell.ptr[0] == FORMAT_APART;
+}
+
 /* -- Values --------------------------------------------------------------------------- */
 
 struct bytes node_encode_head(uint8_t head[NODE_HEAD_BYTES_MAX], const struct node *n)
 {
     const bool plain = n->life == NODE_STAYS;
+    const size_t len = plain ? HEAD_BYTES : HEAD_BYTES + LIFE_BYTES;
 
     head[0] = n->acl.len > 0 ? FORMAT_WITH_ACL : plain ? FORMAT_PLAIN : FORMAT_WITH_LIFE;
     head[1] = n->data.ptr == NULL ? FLAG_NULL : 0;
@@ -168,7 +184,10 @@ struct bytes node_encode_head(uint8_t head[NODE_HEAD_BYTES_MAX], const struct no
     put_u64(head + 72, n->created);
     put_u64(head + 80, n->life_ms);
     put_u64(head + 88, n->expires);
-    return bytes_of(head, plain ? HEAD_BYTES : HEAD_BYTES + LIFE_BYTES);
+    if (!node_lacks_data(n)) return bytes_of(head, len);
+    head[0] = FORMAT_APART;
+    put_u32(head + len, (uint32_t) n->data.len);
+    return bytes_of(head, len + LENGTH_BYTES);
 }
 
 void node_encode(struct buf *out, const struct node *n)
@@ -177,14 +196,15 @@ void node_encode(struct buf *out, const struct node *n)
     const struct bytes head = node_encode_head(room, n);
 
     buf_clear(out);
-    buf_reserve(out, head.len + n->acl.len + n->data.len);
+    buf_reserve(out, head.len + node_bytes(n));
     buf_put_bytes_raw(out, head);
     if (n->acl.len > 0) buf_put_bytes_raw(out, n->acl);
-    buf_put_bytes_raw(out, n->data);
+    if (!node_lacks_data(n)) buf_put_bytes_raw(out, n->data);
 }
 
 static bool head_is_legal(const uint8_t *head, size_t data_len)
 {
+    if (head[0] == FORMAT_APART) return head[1] == 0 && head[3] == 0 && data_len == 0;
     return (head[1] == 0 || (head[1] == FLAG_NULL && data_len == 0)) && head[3] == 0 &&
            (get_u32(head + 12) != 0) == (head[0] == FORMAT_WITH_ACL);
 }
@@ -228,10 +248,11 @@ int node_decode(struct bytes cell, struct node *n)
     const uint8_t *head = cell.ptr;
 
     if (cell.len == 0) return ERR_DAMAGED;
-    if (head[0] < FORMAT_PLAIN || head[0] > FORMAT_WITH_ACL) return ERR_OTHER_VERSION;
+    if (head[0] < FORMAT_PLAIN || head[0] > FORMAT_APART) return ERR_OTHER_VERSION;
     if (cell.len < HEAD_BYTES) return ERR_DAMAGED;
-    const bool has_life = head[0] == FORMAT_WITH_LIFE || (head[0] == FORMAT_WITH_ACL && head[2] != 0);
-    const size_t acl_at = has_life ? HEAD_BYTES + LIFE_BYTES : HEAD_BYTES;
+    const bool has_life = head[0] == FORMAT_WITH_LIFE || (head[0] >= FORMAT_WITH_ACL && head[2] != 0);
+    const bool is_apart = head[0] == FORMAT_APART;
+    const size_t acl_at = (has_life ? HEAD_BYTES + LIFE_BYTES : HEAD_BYTES) + is_apart * (size_t) LENGTH_BYTES;
     const size_t acl_len = get_u32(head + 12), head_len = acl_at + acl_len;
 
     if (cell.len < head_len) return ERR_DAMAGED;
@@ -248,7 +269,12 @@ int node_decode(struct bytes cell, struct node *n)
         .children = get_u64(head + 64),
         .created = get_u64(head + 72),
     };
-    if (head[1] == 0) n->data = bytes_of(head + head_len, cell.len - head_len);
+    if (is_apart) {
+        n->data = bytes_of(NODE_DATA_APART, get_u32(head + acl_at - LENGTH_BYTES));
+        if (n->data.len <= NODE_INLINE_BYTES_MAX) return ERR_DAMAGED;
+    } else if (head[1] == 0) {
+        n->data = bytes_of(head + head_len, cell.len - head_len);
+    }
     if (acl_len > 0) n->acl = bytes_of(head + acl_at, acl_len);
     if (has_life) return decode_life(head, n);
     return head[2] == 0 ? 0 : ERR_DAMAGED;
@@ -269,14 +295,38 @@ bool node_read(struct kv_view *v, struct bytes path, struct node *n)
     return has_own_key(path) && node_find(v, path, n);
 }
 
-bool node_find(struct kv_view *v, struct bytes path, struct node *n)
+static inline bool find_head(struct kv_view *v, struct bytes path, struct node *n)
 {
     uint8_t key[NODE_KEY_BYTES_MAX];
     struct bytes cell;
 
-    if (path.len > LONG_PATH_BYTES_MAX) return false;
     if (!kv_get(v, bytes_of(key, key_write(key, path)), &cell)) return false;
     CHECK(node_decode(cell, n) == 0);
+    return true;
+}
+
+bool node_find(struct kv_view *v, struct bytes path, struct node *n)
+{
+    if (path.len > LONG_PATH_BYTES_MAX || !find_head(v, path, n)) return false;
+    if (node_lacks_data(n)) CHECK(node_load_data(v, path, n)); /* T7 */
+    return true;
+}
+
+bool node_read_head(struct kv_view *v, struct bytes path, struct node *n)
+{
+    return has_own_key(path) && find_head(v, path, n);
+}
+
+bool node_load_data(struct kv_view *v, struct bytes path, struct node *n)
+{
+    uint8_t key[NODE_KEY_BYTES_MAX];
+    struct bytes data;
+
+    if (!node_lacks_data(n)) return true;
+    if (!kv_get(v, node_data_key(key, bytes_of(key, key_write(key, path))), &data) ||
+        data.len != n->data.len)
+        return false;
+    n->data = data;
     return true;
 }
 

@@ -3,13 +3,14 @@
  * Cell of a node ('n' parent 0x00 name; the root is 'n' 0x00), all little-endian:
  *
  *     offset size field
- *     0      1    format version: 1; 2 when there is more to say than 1 can; 3 with an ACL
+ *     0      1    format version: 1; 2 when there is more to say than 1 can; 3 with an ACL;
+ *                 4 when the data is apart
  *     1      1    flags: bit 0 = data is null
  *     2      1    life (2: what ends the node beside a delete; 1: zero)
  *     3      1    zero
  *     4      4    version      changes of the data; never -1 (skips it)
  *     8      4    aversion
- *     12     4    length of the ACL in format 3, else zero
+ *     12     4    length of the ACL in formats 3 and 4, else zero
  *     16     8    czxid        transaction that created it: a fencing token
  *     24     8    mzxid        ... that last changed its data
  *     32     8    pzxid        ... that last created or deleted a child
@@ -33,6 +34,13 @@
  *
  * Format 3 exists from LEVEL_0_3 on. It is format 1, or format 2 if the life is not zero, with the
  * ZooKeeper ACL (acl.h) directly before the data.
+ *
+ * Format 4 exists from LEVEL_0_5 on. It is format 3, with or without an ACL, but has the data's length
+ * (u32) before the ACL, and no data. That is in a cell whose key starts with 'o' instead of 'n', so
+ * a listing does not read it, and a new child does not rewrite it. A node changes to format 4 at its
+ * first change with more than NODE_INLINE_BYTES_MAX of data. 'o' sorts after the nodes, so a backup
+ * that an ACL denies ends before any such data. It sorts before the kinds that change most, which
+ * therefore share no block of the database with it.
  *
  * Cell of an ephemeral node's owner ('e' owner path) and of a node that expires ('t' expires
  * path): empty value. Pure. */
@@ -72,7 +80,7 @@ struct node {
         uint64_t used_ms; /* TRANSIENT */
     };
     uint64_t expires; /* the time in its 't' cell, by the service's clock; 0: it has none */
-    struct bytes data; /* ptr NULL = null data; borrowed from the cell */
+    struct bytes data; /* ptr NULL = null data; borrowed from its cell, or NODE_DATA_APART */
     struct bytes acl;  /* empty: open to all; borrowed likewise */
 };
 
@@ -83,10 +91,20 @@ struct node_history {
     uint64_t created;
 };
 
-/* What loading or rewriting the node copies. Meters count this, and quotas only the data. */
+enum { NODE_INLINE_BYTES_MAX = 4096 }; /* part of format level 4 */
+
+/* The address of data that is in its own cell and was not read. Only its length is valid. */
+#define NODE_DATA_APART ((const uint8_t *) 1)
+
+static inline bool node_lacks_data(const struct node *n)
+{
+    return n->data.ptr == NODE_DATA_APART;
+}
+
+/* What was loaded of the node, and what rewriting it copies. Meters count this. */
 static inline size_t node_bytes(const struct node *n)
 {
-    return n->data.len + n->acl.len;
+    return (node_lacks_data(n) ? 0 : n->data.len) + n->acl.len;
 }
 
 bool node_is_container(const struct node *n); /* of either kind */
@@ -107,7 +125,7 @@ struct stat_view node_stat(const struct node *n);
 
 enum {
     NODE_KEY_BYTES_MAX = LONG_PATH_BYTES_MAX + 2, /* no key of a node is longer */
-    NODE_HEAD_BYTES_MAX = 96, /* what a cell takes beside the data and the ACL */
+    NODE_HEAD_BYTES_MAX = 100, /* what a cell takes beside the data and the ACL */
 };
 
 /* Keys, into `out` (cleared first). */
@@ -124,7 +142,13 @@ struct bytes node_key_name(struct bytes key);
 struct bytes node_owner_key_path(struct bytes key);
 struct bytes node_expiry_key_path(struct bytes key);
 
-/* Values. node_decode() fails with ERR_DAMAGED or ERR_OTHER_VERSION. */
+/* The key of the data cell for a node's key. It is written to `room`, which may be the key itself. */
+struct bytes node_data_key(uint8_t *room, struct bytes key);
+/* Whether a node's cell is of format 4. */
+bool node_cell_lacks_data(struct bytes cell);
+
+/* Values. Format 4 decodes to a node that lacks its data, and only such a node encodes to it.
+ * node_decode() fails with ERR_DAMAGED or ERR_OTHER_VERSION. */
 void node_encode(struct buf *out, const struct node *n); /* cleared first */
 /* The part of the cell that precedes the ACL and the data; it borrows from `head`. */
 struct bytes node_encode_head(uint8_t head[NODE_HEAD_BYTES_MAX], const struct node *n);
@@ -136,6 +160,10 @@ bool node_read(struct kv_view *v, struct bytes path, struct node *n);
 /* The same without the syntax check, for a valid path or one that was built from valid parts.
  * Such a path may have become too long; then there is no node. */
 bool node_find(struct kv_view *v, struct bytes path, struct node *n);
+/* As node_read(), but the node may lack its data. Use it for parents, whose data no meter counts. */
+bool node_read_head(struct kv_view *v, struct bytes path, struct node *n);
+/* Reads the data if the node lacks it. Only a view for prefetching can make it fail. */
+bool node_load_data(struct kv_view *v, struct bytes path, struct node *n);
 
 /* The child name next after (before) `name` in byte order, into `out` (cleared first); false
  * when there is none. An empty name means from the start (from the end, backward). */

@@ -54,12 +54,14 @@ static bool find_entry(struct past_log *p, struct bytes key, uint64_t zxid,
            kv_get(&p->entries.view, buf_bytes(&p->entry), cell);
 }
 
-static struct bytes without_data(struct past_log *p, struct bytes cell)
+/* An entry is one cell, so it includes data that is apart. */
+static struct bytes current_cell(struct past_log *p, const struct past_change *change)
 {
     struct node n;
 
-    CHECK(node_decode(cell, &n) == 0);
-    n.data = BYTES_LIT("");
+    CHECK(node_read_head(p->current, change->path, &n));
+    if (change->omits_data) n.data = BYTES_LIT("");
+    else CHECK(node_load_data(p->current, change->path, &n));
     node_encode(&p->cell, &n);
     return buf_bytes(&p->cell);
 }
@@ -80,8 +82,7 @@ void past_record(struct past_log *p, const struct past_change *change)
     }
     const struct bytes entry = entry_key(p, key, change->zxid);
 
-    if (!change->creates) CHECK(kv_get(p->current, key, &cell));
-    if (!change->creates && change->omits_data) cell = without_data(p, cell);
+    if (!change->creates) cell = current_cell(p, change);
     kv_put(&p->entries, entry, cell, change->zxid);
 }
 

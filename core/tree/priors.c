@@ -1,5 +1,6 @@
 #include "core/tree/priors.h"
 
+#include "core/base/check.h"
 #include "core/base/cursor.h"
 #include "core/tree/acl_access.h"
 #include "core/tree/path.h"
@@ -26,12 +27,14 @@ bool node_has_history(struct bytes path, const struct node *n)
     return !path_is_reserved(path) && !path_is_within(path, BYTES_LIT("/zookeeper"));
 }
 
-static void append(struct priors *p, const struct op *op, const struct node *n)
+static void append(struct priors *p, struct kv_view *v, const struct op *op,
+                   const struct node *n)
 {
     const bool replaces = op->kind == OP_SET || op->kind == OP_DELETE;
     struct prior prior = { op->kind, op->path, op->data, *n };
 
-    if (!replaces) prior.node.data = (struct bytes){ 0 };
+    if (replaces) CHECK(node_load_data(v, op->path, &prior.node));
+    else prior.node.data = (struct bytes){ 0 };
     if (n->acl.len > 0 && op->kind != OP_DELETE && !acl_is_private(n->acl))
         prior.node.acl.len = 0;
     uint8_t *at = cursor_begin(&p->all, 0, sizeof prior + node_bytes(&prior.node));
@@ -40,7 +43,8 @@ static void append(struct priors *p, const struct op *op, const struct node *n)
     cursor_end(&p->all, cursor_raw(cursor_raw(at, prior.node.acl), prior.node.data));
 }
 
-void priors_add(struct priors *p, const struct op *op, const struct node *n)
+void priors_add(struct priors *p, struct kv_view *v, const struct op *op,
+                const struct node *n)
 {
     if (!node_has_history(op->path, n)) {
         if (op->kind == OP_CREATE && bytes_equal(op->path, BYTES_LIT(ERASURE_PATH)))
@@ -48,7 +52,7 @@ void priors_add(struct priors *p, const struct op *op, const struct node *n)
     } else if (p->all.len > PRIORS_BYTES_MAX) {
         p->overflowed = true;
     } else {
-        append(p, op, n);
+        append(p, v, op, n);
     }
 }
 

@@ -33,8 +33,9 @@ void priors_fini(struct priors *p);
 void priors_clear(struct priors *p);
 
 bool node_has_history(struct bytes path, const struct node *n);
-/* Copies the node's data, and borrows from `op`. Ignores a node without history. */
-void priors_add(struct priors *p, const struct op *op, const struct node *n);
+/* Copies the node's data, from `v` if it lacks it, and borrows from `op`. Ignores a node without history. */
+void priors_add(struct priors *p, struct kv_view *v, const struct op *op,
+                const struct node *n);
 /* `r` reads `all`. Returns false at the end. */
 bool priors_next(struct reader *r, struct prior *prior);
 

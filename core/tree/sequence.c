@@ -23,7 +23,7 @@ void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
 {
     struct node n;
 
-    if (!node_find(&t->over.view, path, &n) || n.created >= next) return;
+    if (!node_read_head(&t->over.view, path, &n) || n.created >= next) return;
     const struct tx_unasked unasked = tx_unasked_begin(t);
     tx_append_uncounted(t,
                         &(struct op){ .kind = OP_TOUCH, .path = path, .sequence = next });

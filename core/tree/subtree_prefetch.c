@@ -214,7 +214,7 @@ static uint64_t read_node(struct subtree_prefetch *s, struct kv_view *v, struct 
 {
     struct node n;
 
-    if (!node_find(v, path, &n))
+    if (!(s->kind == SUBTREE_PREFETCH_COUNT ? node_read_head : node_find)(v, path, &n))
         return STEP_NODES_MAX; /* a seek paused here, or the root is missing */
     note(s, path, &n);
     return 1 + node_bytes(&n) / WALK_WORK_BYTES;
@@ -258,7 +258,7 @@ static uint64_t descend(struct subtree_prefetch *s, struct kv_view *v, struct bu
 
     v = kv_pausable_init(&pausable, v, s->pauses, &is_paused);
     if (s->at.len == 0) buf_put_bytes_raw(&s->at, buf_bytes(&s->top));
-    s->done = !node_find(v, buf_bytes(&s->at), &n) || n.children == 0 ||
+    s->done = !node_read_head(v, buf_bytes(&s->at), &n) || n.children == 0 ||
               !node_child_next(v, buf_bytes(&s->at), BYTES_LIT(""), KV_FORWARD, name);
     s->done = s->done && !is_paused;
     s->pauses = is_paused ? s->pauses + 1 : 0;

@@ -28,7 +28,7 @@ void tx_keep_existing(struct tx *t, struct bytes path, const struct tx_creation 
     struct node n;
 
     if ((how->flags | TX_PARENTS) != TX_PARENTS || how->ttl_ms != 0) return;
-    if (node_find(&t->over.view, path, &n) && n.life == NODE_TRANSIENT)
+    if (node_read_head(&t->over.view, path, &n) && n.life == NODE_TRANSIENT)
         tx_keep(t, path, &n);
 }
 
@@ -60,7 +60,7 @@ static bool list_below(struct tx *t, struct bytes top, const struct deletable *d
         all = d->has_life(&n) && n.mzxid <= d->zxid_max &&
               permission_holds(t->who, PERMISSION_DELETE, buf_bytes(&w.path));
         cost += cost_of_load(&n) + tx_estimate_quotas(t, buf_bytes(&w.path));
-        CHECK(node_find(&t->over.view, path_parent(buf_bytes(&w.path)), &parent));
+        CHECK(node_read_head(&t->over.view, path_parent(buf_bytes(&w.path)), &parent));
         cost += node_bytes(&parent) + cost_of_depth(buf_bytes(&w.path));
         all = all && count < TRANSIENT_TREE_NODES_MAX && t->cost + cost < d->cost_max &&
               tx_slow_seeks_us(t) < TX_SLOW_SEEKS_US_MAX / 2 &&
@@ -102,7 +102,7 @@ static void delete_attached(struct tx *t, struct bytes parent, uint64_t idle_zxi
     struct buf paths = { 0 };
     struct node n;
 
-    if (!node_read(&t->over.view, parent, &n) || n.life != NODE_TRANSIENT) return;
+    if (!node_read_head(&t->over.view, parent, &n) || n.life != NODE_TRANSIENT) return;
     if (n.children == 0 || n.children > ATTACHED_CHILDREN_MAX) return;
     const bool all = list_below(t, parent, &d, &paths);
 
@@ -146,7 +146,7 @@ int tx_reclaim(struct tx *t, struct bytes top)
     int err = tx_check_writable(t, PERMISSION_DELETE, top);
 
     if (err == 0) err = tx_check_room(t, 1, top.len);
-    if (err != 0 || !tx_find(t, top, &n)) return err;
+    if (err != 0 || !tx_find_head(t, top, &n)) return err;
     if (t->cleanup_ops >= CONTAINERS_MAX) {
         tx_why(
             t,

@@ -1,6 +1,7 @@
 #include "core/tree/tree.h"
 
 #include "core/base/check.h"
+#include "core/base/level.h"
 #include "core/tree/acl_access.h"
 #include "core/kv/place.h"
 #include "core/tree/node.h"
@@ -20,6 +21,7 @@ struct change {
     const struct tree_context *context;
     struct kv_place place; /* of the node that was read last */
     struct buf node_key;   /* of that place */
+    bool has_data_cell;    /* that node */
     struct buf key;
     uint8_t rooms[2][KEY_ROOM_BYTES];
 };
@@ -37,7 +39,7 @@ static void change_end(const struct change *c)
     CHECK(c->node_key.cap == KEY_ROOM_BYTES && c->key.cap == KEY_ROOM_BYTES);
 }
 
-/* The node that the op rests on: resolving made sure that it is there. */
+/* The node that the op rests on: resolving made sure that it is there. It may lack its data. */
 static void need_node(struct change *c, struct bytes path, struct node *n)
 {
     struct bytes cell;
@@ -45,33 +47,67 @@ static void need_node(struct change *c, struct bytes path, struct node *n)
     node_key(&c->node_key, path);
     CHECK(kv_get_place(c->o, buf_bytes(&c->node_key), &c->place, &cell));
     CHECK(node_decode(cell, n) == 0);
+    c->has_data_cell = node_lacks_data(n);
+}
+
+static struct bytes data_key(struct change *c)
+{
+    return node_data_key(c->key.ptr, buf_bytes(&c->node_key));
+}
+
+/* Moves large data to its own cell. The node then lacks it. */
+static void put_data_apart(struct change *c, struct node *n)
+{
+    struct kv_place place;
+
+    if (n->data.len <= NODE_INLINE_BYTES_MAX || node_lacks_data(n) || c->context->level < LEVEL_0_5)
+        return;
+    kv_locate(c->o, data_key(c), &place);
+    (c->has_data_cell ? kv_put_at : kv_put_new_at)(c->o, &place, (struct bytes){ 0 }, n->data,
+                                                   c->context->zxid);
+    n->data.ptr = NODE_DATA_APART;
+}
+
+static void delete_data_cell(struct change *c)
+{
+    if (c->has_data_cell) kv_delete(c->o, data_key(c), c->context->zxid);
 }
 
 /* Replaces the node that need_node() read last. */
-static void put_node(struct change *c, const struct node *n)
+static void put_node(struct change *c, struct node *n)
 {
     uint8_t head[NODE_HEAD_BYTES_MAX];
-    struct bytes tail = n->data;
     struct buf cell = { 0 };
 
+    put_data_apart(c, n);
+    if (node_lacks_data(n)) {
+        kv_put_at(c->o, &c->place, node_encode_head(head, n), n->acl, c->context->zxid);
+        return;
+    }
     if (n->acl.len > 0 && n->acl.ptr + n->acl.len != n->data.ptr) {
         node_encode(&cell, n);
         kv_put_at(c->o, &c->place, (struct bytes){ 0 }, buf_bytes(&cell), c->context->zxid);
         buf_fini(&cell);
-        return;
+    } else {
+        const struct bytes tail = n->acl.len > 0 ? bytes_of(n->acl.ptr, node_bytes(n)) : n->data;
+
+        kv_put_at(c->o, &c->place, node_encode_head(head, n), tail, c->context->zxid);
     }
-    if (n->acl.len > 0) tail = bytes_of(n->acl.ptr, n->acl.len + n->data.len);
-    kv_put_at(c->o, &c->place, node_encode_head(head, n), tail, c->context->zxid);
+    delete_data_cell(c);
 }
 
 /* A new node has no ACL. */
-static void put_new_node(struct change *c, struct bytes path, const struct node *n)
+static void put_new_node(struct change *c, struct bytes path, struct node *n)
 {
     uint8_t head[NODE_HEAD_BYTES_MAX];
 
     node_key(&c->node_key, path);
+    c->has_data_cell = false;
+    put_data_apart(c, n);
     kv_locate(c->o, buf_bytes(&c->node_key), &c->place);
-    kv_put_new_at(c->o, &c->place, node_encode_head(head, n), n->data, c->context->zxid);
+    const struct bytes tail = node_lacks_data(n) ? BYTES_LIT("") : n->data;
+
+    kv_put_new_at(c->o, &c->place, node_encode_head(head, n), tail, c->context->zxid);
 }
 
 static void charge(struct change *c, uint64_t cost)
@@ -91,7 +127,7 @@ static bool is_uncached(struct change *c, const struct node *n)
 }
 
 /* For a node whose data stays: the whole cell is stored and hashed again all the same. */
-static void rewrite_node(struct change *c, const struct node *n)
+static void rewrite_node(struct change *c, struct node *n)
 {
     charge(c, node_bytes(n) * (is_uncached(c, n) ? COST_OF_UNCACHED_BYTE : 1));
     put_node(c, n);
@@ -164,7 +200,7 @@ static bool note_private(struct change *c, struct bytes acl)
 
 static void note_prior(struct change *c, const struct op *op, const struct node *n)
 {
-    if (c->context->priors != NULL && n->owner == 0) priors_add(c->context->priors, op, n);
+    if (c->context->priors != NULL && n->owner == 0) priors_add(c->context->priors, &c->o->view, op, n);
 }
 
 static void parent_gains(struct change *c, struct bytes path)
@@ -316,6 +352,7 @@ static void apply_delete(struct change *c, const struct op *op)
     parent_loses(&of_parent, path_parent(op->path), &n);
     change_end(&of_parent);
     kv_delete_at(c->o, &c->place, c->context->zxid);
+    delete_data_cell(c);
     if (n.owner == 0) return;
     if (c->context->deleted != NULL) {
         const struct deleted_ephemeral node = { n.owner, n.czxid, op->path };
@@ -459,6 +496,14 @@ static void check_expiring(struct kv_view *v, struct bytes key)
     CHECK(n.expires == get_u64_be(key.ptr + 1)); /* T5 */
 }
 
+static void check_data(struct kv_view *v, struct bytes key, struct buf *path)
+{
+    struct node n;
+
+    node_key_path(path, key);
+    CHECK(node_read_head(v, buf_bytes(path), &n) && node_lacks_data(&n)); /* T7 */
+}
+
 struct tree_tally tree_tally_count(struct kv_view *v)
 {
     struct tree_tally tally = { 0 };
@@ -477,6 +522,7 @@ void tree_check(struct kv_view *v)
         node_key_path(&path, buf_bytes(&key));
         check_node(v, buf_bytes(&path));
     }
+    while (kv_next(v, BYTES_LIT("o"), &key)) check_data(v, buf_bytes(&key), &path);
     while (kv_next(v, BYTES_LIT("e"), &key)) check_owned(v, buf_bytes(&key));
     while (kv_next(v, BYTES_LIT("t"), &key)) check_expiring(v, buf_bytes(&key));
     quotas_check(v);

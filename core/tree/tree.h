@@ -8,7 +8,8 @@
  * children. A grace container has one if and only if it had children and has none now. A leased
  * node always has one. No other node has one.
  * T6 the counts of a quota are those of its subtree, and the
- * tally is that of the tree. */
+ * tally is that of the tree. T7 a node has an 'o' cell, of the length that it names, if and only if
+ * its data is apart. */
 #ifndef CORE_TREE_TREE_H
 #define CORE_TREE_TREE_H
 
@@ -53,7 +54,7 @@ struct tree_context {
     int64_t time_ms;
     uint64_t clock_ms;        /* the service's clock: see machine.h */
     struct tree_tally *tally; /* NULL: not kept, and there are no quotas */
-    uint32_t level;           /* that the state stands at; for the ops of sessions */
+    uint32_t level;           /* that the state stands at */
     struct buf *deleted;      /* receives a struct deleted_ephemeral for each; may be NULL */
     struct deletions *deletions; /* receives every deleted node; may be NULL */
     struct priors *priors;       /* receives what the ops replace; may be NULL */
@@ -74,7 +75,7 @@ void tree_found(struct kv_overlay *o);
 /* Adds up the tree by walking it: for a state that does not tell. */
 struct tree_tally tree_tally_count(struct kv_view *v);
 
-/* T1..T6 over the whole state; for tests and the simulator, costs a walk. */
+/* T1..T7 over the whole state; for tests and the simulator, costs a walk. */
 void tree_check(struct kv_view *v);
 
 #endif

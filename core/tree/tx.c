@@ -113,6 +113,12 @@ bool tx_find(struct tx *t, struct bytes path, struct node *n)
     return node_find(&t->over.view, path, n);
 }
 
+bool tx_find_head(struct tx *t, struct bytes path, struct node *n)
+{
+    note_read(t, path);
+    return node_read_head(&t->over.view, path, n);
+}
+
 /* The denial names the child only if no rule hides its siblings as well. */
 static bool deny_hidden(struct tx *t, struct bytes path)
 {
@@ -168,7 +174,7 @@ bool tx_child_next(struct tx *t, struct bytes parent, struct bytes name,
     if (!permission_check(t->who, PERMISSION_READ, parent)) return false;
     /* Lines that recipes look into are mostly empty, which their node tells. It is at hand,
      * where a seek past all that is on disk costs ten times as much. */
-    if (!node_read(&t->over.view, parent, &n)) return false;
+    if (!node_read_head(&t->over.view, parent, &n)) return false;
     if (tx_ask_acl(t, ACL_READ, parent, &n) != 0 || n.children == 0) return false;
     /* Who takes the first child again and again passes all that it took before. */
     if (t->over.count >= REMEMBER_MIN) kv_overlay_remember(&t->over);
@@ -217,6 +223,7 @@ static void append(struct tx *t, const struct op *op, struct buf *emptied)
                                     .time_ms = t->time_ms,
                                     .clock_ms = t->clock_ms,
                                     .tally = &t->tally,
+                                    .level = t->level,
                                     .emptied = emptied,
                                     .cost = &cost,
                                     .written = &t->written,
@@ -243,7 +250,7 @@ static void append_write(struct tx *t, const struct op *op)
 
 bool tx_find_written(struct tx *t, struct bytes path, struct node *n)
 {
-    if (t->written_ops_len != t->ops.len) return node_find(&t->over.view, path, n);
+    if (t->written_ops_len != t->ops.len) return node_read_head(&t->over.view, path, n);
     *n = t->written;
     return true;
 }
@@ -325,7 +332,7 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     if (!permission_holds(t->who, PERMISSION_CREATE, buf_bytes(created)))
         err = tx_check_writable(t, PERMISSION_CREATE, buf_bytes(created));
     if (err != 0) return err;
-    MAYBE(tx_find(t, path_parent(buf_bytes(created)), &parent)); /* else the first number */
+    MAYBE(tx_find_head(t, path_parent(buf_bytes(created)), &parent)); /* else the first number */
     created->len = path.len;
     sequence_put(created, parent.created);
     err = tx_check_writable(t, PERMISSION_CREATE, buf_bytes(created));
@@ -359,7 +366,7 @@ static int check_ancestors(struct tx *t, struct bytes path, unsigned flags,
 {
     struct node *above = &missing->ancestor;
 
-    for (path = path_parent(path); !tx_find(t, path, above); path = path_parent(path)) {
+    for (path = path_parent(path); !tx_find_head(t, path, above); path = path_parent(path)) {
         if ((flags & TX_PARENTS) == 0 || path_is_root(path)) return ERR_NO_NODE;
         missing->count++;
         missing->bytes += path.len;
@@ -429,7 +436,7 @@ static int ask_to_create(struct tx *t, struct bytes path, const struct missing *
 {
     struct node n;
 
-    if (missing->count == 0 && node_find(&t->over.view, path, &n) && n.acl.len == 0) return 0;
+    if (missing->count == 0 && node_read_head(&t->over.view, path, &n) && n.acl.len == 0) return 0;
     return tx_ask_acl(t, ACL_CREATE, missing->above, &missing->ancestor);
 }
 
@@ -510,7 +517,7 @@ int tx_create_as(struct tx *t, struct bytes path, struct bytes data,
 static int read_at_version(struct tx *t, enum acl_permission permission, struct bytes path,
                            int64_t version, struct node *n)
 {
-    if (!tx_find(t, path, n)) return ERR_NO_NODE;
+    if (!tx_find_head(t, path, n)) return ERR_NO_NODE;
     const int err = permission == ACL_DELETE ? tx_ask_parent_acl(t, path)
                                              : tx_ask_acl(t, permission, path, n);
 

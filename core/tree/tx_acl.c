@@ -45,7 +45,7 @@ static int read_for_change(struct tx *t, enum permission right, struct bytes pat
     const int err = tx_check_writable(t, right, path);
 
     if (err != 0) return err;
-    if (!tx_find(t, path, n)) return ERR_NO_NODE;
+    if (!tx_find_head(t, path, n)) return ERR_NO_NODE;
     if (tx_ask_acl(t, ACL_ADMIN, path, n) != 0) return ERR_NOT_PERMITTED;
     if (t->full && (len > n->acl.len || !tx_take_reserve(t, 0))) return ERR_DISK_FULL;
     return tx_ask_owner(t, path, n);

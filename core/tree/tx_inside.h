@@ -11,6 +11,8 @@ void tx_why(struct tx *t, const char *format, ...) __attribute__((format(printf,
 
 /* Notes the read, and asks for no right: another one was there already. The path is valid. */
 bool tx_find(struct tx *t, struct bytes path, struct node *n);
+/* The same, but the node may lack its data (node.h). */
+bool tx_find_head(struct tx *t, struct bytes path, struct node *n);
 
 /* Adds an op that the server needs for its own records. It counts against no limit on ops. */
 void tx_append_uncounted(struct tx *t, const struct op *op);

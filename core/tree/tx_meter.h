@@ -1,7 +1,7 @@
 /* tx_meter.h -- the work that a transaction causes beyond the size of its operations.
  *
  * A small operation can be expensive: every server loads the node that it changes, and stores
- * and hashes the whole parent again for each created or deleted child. tree_apply() and the
+ * and hashes the parent's cell again for each created or deleted child. tree_apply() and the
  * walks of subtrees charge this work to the transaction, whatever started it. The meter
  *
  *   - rejects a transaction that would stall the servers, before the leader proposes it;
@@ -51,7 +51,7 @@ enum {
  * copies the ACL to new memory (deletions.h). */
 static inline uint64_t cost_of_load(const struct node *n)
 {
-    return COST_OF_LOADED_BYTE * (node_bytes(n) + 2 * n->acl.len);
+    return COST_OF_LOADED_BYTE * (n->data.len + 3 * n->acl.len);
 }
 
 /* Of an ephemeral node that a copy leaves out. No limit on operations counts it. */

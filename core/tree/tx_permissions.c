@@ -74,7 +74,8 @@ int tx_ask_parent_acl(struct tx *t, struct bytes path)
     struct node parent;
 
     if (t->acls.are_checked || (t->who == NULL && !t->acls.is_anonymous)) return 0;
-    if (path_is_reserved(path) || !node_find(&t->over.view, path_parent(path), &parent))
+    if (path_is_reserved(path) ||
+        !node_read_head(&t->over.view, path_parent(path), &parent))
         return 0;
     return tx_ask_acl(t, ACL_DELETE, path_parent(path), &parent);
 }

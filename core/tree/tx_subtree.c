@@ -66,7 +66,7 @@ static void estimate_parent(struct tx *t, struct estimate *e, struct bytes path)
     if (!bytes_equal(buf_bytes(&e->parent), parent)) {
         buf_clear(&e->parent);
         buf_put_bytes_raw(&e->parent, parent);
-        e->parent_cost = node_find(&t->over.view, parent, &n) ? node_bytes(&n) : 0;
+        e->parent_cost = node_read_head(&t->over.view, parent, &n) ? node_bytes(&n) : 0;
     }
     e->cost += e->parent_cost;
 }
@@ -103,7 +103,7 @@ static bool can_prefetch(struct tx *t, struct bytes top, enum subtree_prefetch_k
 
     /* A subtree that this transaction has created is in memory already. */
     return subtree_prefetches_can_help(t->prefetches, top, kind) &&
-           node_find(t->prefetches->view, top, &n) && n.children > 0;
+           node_read_head(t->prefetches->view, top, &n) && n.children > 0;
 }
 
 /* For a subtree that is too large for a short walk: requests a prefetch, or else fills `s` at once.
@@ -224,7 +224,7 @@ static int gather_deep(struct tx *t, struct bytes top, struct buf *paths,
     struct bytes from = buf_bytes(&s->at);
 
     for (int levels = 0; from.len > top.len && levels < LEVELS; from = path_parent(from)) {
-        levels += node_find(&t->over.view, from, &n);
+        levels += node_read_head(&t->over.view, from, &n);
     }
     deleted->more = false;
     const int err = gather_up(t, from, work_max, true, paths, deleted);
@@ -530,7 +530,7 @@ static int check_ends(struct tx *t, struct bytes from, struct bytes to)
     if (!tx_find(t, from, &n)) return ERR_NO_NODE;
     if (n.owner != 0) return ERR_EPHEMERAL_PARENT;
     if (tx_find(t, to, &n)) return ERR_NODE_EXISTS;
-    if (!tx_find(t, path_parent(to), &n)) return ERR_NO_NODE;
+    if (!tx_find_head(t, path_parent(to), &n)) return ERR_NO_NODE;
     return n.owner != 0 ? ERR_EPHEMERAL_PARENT : tx_ask_acl(t, ACL_CREATE, path_parent(to), &n);
 }
 
@@ -583,6 +583,6 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     if (err == 0) err = copy_with(&c, subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY), STEP_NODES_MAX);
     if (c.is_large) err = copy_large(&c);
     *nodes = err == 0 ? c.nodes : 0;
-    if (err == 0 && tx_find(t, path_parent(to), &parent)) tx_keep(t, path_parent(to), &parent);
+    if (err == 0 && tx_find_head(t, path_parent(to), &parent)) tx_keep(t, path_parent(to), &parent);
     return err;
 }

@@ -19,7 +19,7 @@ void tree_walk_fini(struct tree_walk *w)
 static bool read_node(struct tree_walk *w, struct bytes path, struct node *n)
 {
     w->nodes++;
-    if (!node_read(w->view, path, n)) return false;
+    if (!(w->omits_data ? node_read_head : node_read)(w->view, path, n)) return false;
     w->nodes += node_bytes(n) / WALK_WORK_BYTES;
     return true;
 }
@@ -81,7 +81,7 @@ enum walk_step tree_walk_step(struct tree_walk *w, bool into, struct node *n)
         buf_put_bytes_raw(&w->path, w->top);
         return arrive(w, n);
     }
-    if (into && !w->has_left && node_read(w->view, buf_bytes(&w->path), n) &&
+    if (into && !w->has_left && node_read_head(w->view, buf_bytes(&w->path), n) &&
         n->children > 0 && to_first_child(w)) {
         return arrive(w, n);
     }
@@ -139,6 +139,7 @@ uint64_t tree_count(struct kv_view *v, struct bytes top, uint64_t work_max, uint
 
     *nodes = *bytes = 0;
     tree_walk_init(&w, v, top, BYTES_LIT(""));
+    w.omits_data = true;
     while (tree_walk_down(&w, true, &n) && tree_walk_work(&w) <= work_max) {
         *nodes += 1;
         *bytes += n.data.len;

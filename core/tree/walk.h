@@ -29,6 +29,7 @@ struct tree_walk {
     uint64_t nodes;    /* read so far, large ones as several */
     uint64_t began_us; /* by walk_delay_us() */
     bool has_left;     /* it has climbed back to `path`, so everything below is passed */
+    bool omits_data;   /* the caller sets it if the nodes may lack their data (node.h) */
     bool is_too_deep;  /* tree_walk_up() gave up at `path`, which has children */
 };
 

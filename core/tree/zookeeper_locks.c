@@ -50,8 +50,8 @@ static bool has_contender_after(struct kv_view *v, struct bytes path, struct byt
         *reads += 1;
         path_join(&child, path, buf_bytes(&name));
         after = path_name(buf_bytes(&child));
-        found = is_named_like_contender(after) && node_find(v, buf_bytes(&child), &n) &&
-                n.owner != 0;
+        found = is_named_like_contender(after) &&
+                node_read_head(v, buf_bytes(&child), &n) && n.owner != 0;
     }
     buf_fini(&name);
     buf_fini(&child);
@@ -62,7 +62,7 @@ static bool has_contender(struct kv_view *v, struct bytes path, uint32_t *reads)
 {
     struct node n;
 
-    if (!node_find(v, path, &n) || n.children == 0) return false;
+    if (!node_read_head(v, path, &n) || n.children == 0) return false;
     return has_contender_after(v, path, BYTES_LIT(""), reads) ||
            (n.children > LOOKS_MAX &&
             has_contender_after(v, path, BYTES_LIT("_c_"), reads));
@@ -86,7 +86,7 @@ static bool child_find(struct kv_view *v, struct bytes path, const char *name,
     struct buf child = { 0 };
 
     path_join(&child, path, bytes_str(name));
-    const bool found = node_find(v, buf_bytes(&child), n);
+    const bool found = node_read_head(v, buf_bytes(&child), n);
 
     buf_fini(&child);
     return found;
@@ -97,9 +97,9 @@ static bool native_lock_is_at(struct kv_view *v, struct bytes path)
 {
     struct node n;
 
-    if (!node_find(v, path, &n) || n.children == 0) return false;
-    if (bytes_equal(n.data, BYTES_LIT("rwlock")) ||
-        bytes_begin_with(n.data, BYTES_LIT("limit ")))
+    if (!node_read_head(v, path, &n) || n.children == 0) return false;
+    if (!node_lacks_data(&n) && (bytes_equal(n.data, BYTES_LIT("rwlock")) ||
+                                 bytes_begin_with(n.data, BYTES_LIT("limit "))))
         return true;
     if (child_find(v, path, "holder", &n) && (n.owner != 0 || n.life == NODE_TTL))
         return true;

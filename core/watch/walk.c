@@ -47,6 +47,7 @@ enum walk_step walk_next(struct walk *w, struct kv_view *view, struct node *n)
     tree_walk_init(&tree, kv_pausable_init(&pausable, view, w->pauses, &is_paused), buf_bytes(&w->top),
                    buf_bytes(&w->passed));
     tree.has_left = w->has_left;
+    tree.omits_data = w->omits_data;
     const enum walk_step step = tree_walk_step(&tree, true, n);
 
     w->pauses = is_paused ? w->pauses + 1 : 0;

@@ -14,6 +14,7 @@ struct walk {
     struct buf passed; /* the path passed last; empty: none yet */
     bool has_left;     /* everything below `passed` is passed too */
     bool deep;         /* all below `top` too */
+    bool omits_data;   /* as in struct tree_walk */
     uint32_t pauses;   /* of the current step */
 };
 

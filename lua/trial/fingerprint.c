@@ -98,11 +98,14 @@ static void add_text(struct fingerprint *p, struct bytes text)
 
 static void add_node(struct fingerprint *p, struct bytes key, struct bytes cell)
 {
+    uint8_t room[NODE_KEY_BYTES_MAX];
     struct node n;
 
     add_text(p, key);
     if (cell.ptr != NULL) {
         CHECK(node_decode(cell, &n) == 0);
+        if (node_lacks_data(&n))
+            CHECK(kv_get(trial_view(p->trial), node_data_key(room, key), &n.data));
         add_text(p, n.data);
         add_number(p, n.czxid);
         add_number(p, n.mzxid);
@@ -150,7 +153,8 @@ void fingerprint_add_cluster(struct fingerprint *p)
     struct bytes before;
 
     while (kv_overlay_step(&t->store, &at, &change)) {
-        if (change.key.ptr[0] != 'n') continue;
+        if (change.key.ptr[0] != 'n')
+            continue; /* a change of its data changes a node too */
         if (change.value.ptr != NULL || kv_get(&t->base.store.view, change.key, &before))
             add_node(p, change.key, change.value);
     }

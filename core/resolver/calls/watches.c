@@ -155,7 +155,7 @@ static struct bytes first_there(struct resolver *r, const struct parked_call *c,
         struct bytes path = read_bytes(&reader, SIZE_MAX);
 
         *reads += 1;
-        if (!node_read(&r->pending.view, path, &n)) continue;
+        if (!node_read_head(&r->pending.view, path, &n)) continue;
         *reads += node_bytes(&n) / READ_BYTES;
         return path;
     }

@@ -215,7 +215,7 @@ static bool describe_deletion(struct undo_log *log, struct undo_change *c)
     struct node n = { 0 }, parent = { 0 };
 
     (void) node_read(log->view, c->path, &n);
-    (void) node_read(log->view, path_parent(c->path), &parent);
+    (void) node_read_head(log->view, path_parent(c->path), &parent);
     c->life = node_is_container(&n) || node_is_transient(&n) ? n.life : NODE_STAYS;
     c->sequence = n.created;
     c->acl = n.acl;

@@ -27,7 +27,7 @@ static bool holds_locks(struct resolver *r, struct directory *d, struct bytes pa
     struct node n;
 
     if (bytes_equal(buf_bytes(&d->path), path)) return d->holds_locks;
-    CHECK(node_find(&r->pending.view, path, &n)); /* T3 */
+    CHECK(node_read_head(&r->pending.view, path, &n)); /* T3 */
     buf_clear(&d->path);
     buf_put_bytes_raw(&d->path, path);
     d->holds_locks = n.life == NODE_TRANSIENT || n.life == NODE_GRACE_CONTAINER;

@@ -43,7 +43,7 @@ bool conn_acl_hides_path(const struct conn *c, struct kv_view *view, struct byte
     struct node n;
 
     meter_add(c, METER_NAME_STEPS);
-    return is_bound(c) && node_find(view, path, &n) && conn_acl_hides(c, path, &n);
+    return is_bound(c) && node_read_head(view, path, &n) && conn_acl_hides(c, path, &n);
 }
 
 bool conn_sees_acl(const struct conn *c, struct bytes path, struct bytes acl)
@@ -112,7 +112,7 @@ enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uin
         n = (struct node){ .acl = event_acl(s, e, zxid) };
         return conn_acl_hides(c, e->path, &n) ? ACL_HIDES : ACL_SHOWS;
     }
-    const bool found = node_find(driver_view(s->driver), e->path, &n);
+    const bool found = node_read_head(driver_view(s->driver), e->path, &n);
 
     if (!found || n.czxid >= zxid || n.aversion != 0) {
         /* The node that is there now may not be the event's, or may have had another ACL. */

@@ -16,7 +16,7 @@ static struct bytes present_acl(const struct service *s, const struct event *e)
     struct node n;
 
     if (deletions_find(&driver_queries(s->driver)->machine->deletions, e->path, &n) ||
-        node_find(driver_view(s->driver), e->path, &n))
+        node_read_head(driver_view(s->driver), e->path, &n))
         return n.acl;
     return (struct bytes){ 0 };
 }

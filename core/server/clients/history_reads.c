@@ -75,7 +75,7 @@ static bool passes_current_acls(struct kv_view *view, struct acl_subject subject
     struct node n;
 
     for (;; path = path_parent(path)) {
-        if (node_find(view, path, &n) && !admits(subject, path, n.acl)) return false;
+        if (node_read_head(view, path, &n) && !admits(subject, path, n.acl)) return false;
         if (path.len <= top.len) return true;
     }
 }

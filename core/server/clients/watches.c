@@ -301,6 +301,7 @@ static void page_read(struct state_ahead *ahead, struct kv_view *disk)
 
     for (size_t bytes = 0; p->nodes-- > 0 && bytes < 16 * FEED_PAGE_BYTES; bytes += n.data.len) {
         if (walk_next(&p->walk, disk, &n) != WALK_NODE) return;
+        (void) node_load_data(disk, buf_bytes(&p->walk.passed), &n);
     }
 }
 
@@ -328,6 +329,7 @@ static bool on_ahead(void *ctx, uint64_t snapshot, const struct walk *walk, int 
     walk_init(&p->walk, buf_bytes(&walk->top), walk->deep);
     buf_put_bytes_raw(&p->walk.passed, buf_bytes(&walk->passed));
     p->walk.has_left = walk->has_left;
+    p->walk.omits_data = true; /* the disk can change between two reads */
     driver_ahead(s->driver, &p->ahead);
     return true;
 }

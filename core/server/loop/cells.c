@@ -8,21 +8,21 @@
 
 enum { CHILDREN_USUAL = 100 }; /* of one who did not say how many he wants */
 
-static void add_node(struct state *s, struct buf *cells, struct bytes path)
+static void add_node(struct state *s, struct buf *cells, struct bytes path, bool with_data)
 {
     struct buf key = { 0 };
 
     if (path_check_long(path) != 0) return;
     node_key(&key, path);
-    state_ahead_get(s, cells, buf_bytes(&key));
+    (with_data ? state_ahead_get_node : state_ahead_get)(s, cells, buf_bytes(&key));
     buf_fini(&key);
 }
 
 /* A node that comes or goes changes its parent too. */
 static void add_both(struct state *s, struct buf *cells, struct bytes path)
 {
-    add_node(s, cells, path);
-    if (path_check_long(path) == 0 && path.len > 1) add_node(s, cells, path_parent(path));
+    add_node(s, cells, path, true);
+    if (path_check_long(path) == 0 && path.len > 1) add_node(s, cells, path_parent(path), false);
 }
 
 static void add_session(struct state *s, struct buf *cells, uint64_t id)
@@ -45,7 +45,8 @@ static void add_request(struct state *s, struct buf *cells, struct bytes bytes)
     for (uint32_t i = 0; i < q.wants_count && want_next(&wants, &w) == 0; i++) {
         const bool stays = w.kind == WANT_SET || want_is_guard(w.kind);
 
-        (stays ? add_node : add_both)(s, cells, w.path);
+        if (stays || w.kind == WANT_TOUCH) add_node(s, cells, w.path, stays);
+        else add_both(s, cells, w.path);
         if (w.kind == WANT_COPY) add_both(s, cells, w.to);
     }
 }
@@ -67,7 +68,7 @@ static void add_children(struct buf *cells, const struct will_read *w)
 void cells_of_request(struct state *s, const struct will_read *w, struct buf *cells)
 {
     if (w->request.len > 0) add_request(s, cells, w->request);
-    if (w->path.len > 0) add_node(s, cells, w->path);
+    if (w->path.len > 0) add_node(s, cells, w->path, !w->children);
     if (w->children) add_children(cells, w);
 }
 
@@ -96,9 +97,9 @@ static void keep_once(struct collection *c)
     c->len = c->cells->len;
 }
 
-static void add_node_once(struct collection *c, struct bytes path)
+static void add_node_once(struct collection *c, struct bytes path, bool with_data)
 {
-    add_node(c->state, c->cells, path);
+    add_node(c->state, c->cells, path, with_data);
     keep_once(c);
 }
 
@@ -117,10 +118,10 @@ static void add_txn(struct collection *c, const struct txn *t)
 
         /* A quota does not read its node, and the leader has not charged for that. */
         if (!op_is_of_tree(op.kind) || op.kind == OP_QUOTA) continue;
-        if (op.kind != OP_CREATE) add_node_once(c, op.path);
+        if (op.kind != OP_CREATE) add_node_once(c, op.path, op.kind != OP_TOUCH);
         if (!changes_parent || op.path.len == 1 || bytes_equal(parent, path_parent(op.path))) continue;
         parent = path_parent(op.path);
-        add_node_once(c, parent);
+        add_node_once(c, parent, false);
     }
 }
 

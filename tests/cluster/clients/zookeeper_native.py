@@ -276,6 +276,22 @@ def only_an_administrator_saves_a_backup_with_private_nodes():
 
 
 @rule
+def a_denied_backup_sends_no_large_private_data():
+    """Such data is stored apart from its node and its ACL."""
+    create("/large/public", bytes(900000))
+    for i in range(3):
+        create("/large/secret%d" % i, b"s3cret" * 150000, PRIVATE)
+    with Connection(address) as c:
+        slot, code, received = c.call("backup.read")["slot"], "ok", b""
+        while code == "ok":
+            try:
+                received += c.call("backup.read", slot=slot)["cells"]
+            except Refused as error:
+                code = error.name
+    same((code, b"s3cret" in received), (DENIED, False))
+
+
+@rule
 def a_zookeeper_lock_fails_where_a_native_lock_is_held():
     session, client = Session([address]), zk.Client([port])
     for function, args in (("lock.acquire", {}), ("election.campaign", {"value": "x"}),

@@ -24,11 +24,11 @@ def it_catches_up() -> None:
     for node in IDS:
         start(node, "--members", named, "--peer", peers[node])
     leader = wait_for(lambda: told(1)["leader"], "one of the others leads")
-    wait_for(lambda: told(leader)["level"] == 3, "the cluster starts without server 3")
+    wait_for(lambda: told(leader)["level"] == 4, "the cluster starts without server 3")
     cuts[3 - leader].set()
     wait_for(lambda: "all members have contacted each other" in log_of(3), "server 3 joins")
     cuts[leader].set()
-    wait_for(lambda: told(3)["level"] == 3, "server 3 has the first transaction")
+    wait_for(lambda: told(3)["level"] == 4, "server 3 has the first transaction")
 
 
 run(tails)

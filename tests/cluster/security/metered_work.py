@@ -133,18 +133,25 @@ def a_multi_whose_work_no_meter_counts_ends_by_the_clock():
 
 
 @rule
-def a_page_without_data_ends_early_if_its_nodes_are_large():
+def a_listing_without_data_does_not_read_large_nodes():
+    def loop_read_bytes():
+        with open("/proc/{0}/task/{0}/io".format(open_server.pid), encoding="ascii") as file:
+            return int(file.readline().split()[1])
+
+    names = ["%03d" % i for i in range(150)]  # more than the cache holds
     with Connection(address, timeout=60) as c:
-        for i in range(150):
-            c.call("create", "/large/%03d" % i, bytes(1000000), parents=True)
+        for name in names:
+            c.call("create", "/large/" + name, bytes(1000000), parents=True)
+        before = loop_read_bytes()
         page = c.call("tree", "/large", data=False)
-        assert page["more"] and len(page["nodes"]) > 1
         paths = [node["path"] for node in page["nodes"]]
         while page["more"]:  # the CPU time of the reads decides the size of a page
             page = c.call("tree", "/large", data=False, after=paths[-1])
             assert page["nodes"] or not page["more"]
             paths += [node["path"] for node in page["nodes"]]
-        same(paths, ["/large"] + ["/large/%03d" % i for i in range(150)])
+        same(paths, ["/large"] + ["/large/" + name for name in names])
+        print("# read %d bytes" % (loop_read_bytes() - before))
+        assert loop_read_bytes() - before < 50 * 1000000
 
 
 @rule

@@ -12,7 +12,9 @@ NODES, MIB = 200, 1 << 20
 
 begin(120)
 address = "127.0.0.1:%d" % free_port()
-FLAGS = ("--id", "1", "--client", address, "--admin", "off", "--cache-bytes", str(MIB))
+# The history has a limit of its own, and how much of that it uses depends on the disk's speed.
+FLAGS = ("--id", "1", "--client", address, "--admin", "off", "--cache-bytes", str(MIB),
+         "--history-bytes-max", "0")
 data = make_folder()
 
 

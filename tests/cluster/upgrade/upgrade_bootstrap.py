@@ -4,7 +4,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from mixed import NEW, Mixed, released  # noqa: E402
+from mixed import NEW, Mixed  # noqa: E402
 from tidelock import (Closed, Cluster, Connection, Refused, Server, begin,  # noqa: E402
                       free_port, make_folder, refusal, rule, run, same, wait_for, wait_reads)
 
@@ -12,19 +12,12 @@ begin(300)
 
 
 @rule
-def both_releases_create_a_cluster_together() -> None:
-    cluster = Mixed([NEW, released(), NEW])
-    same(cluster.levels(), [3] * 3, "levels")
-    cluster.close()
-
-
-@rule
-def dev_start_and_bootstrap_auto_start_at_level_3() -> None:
+def dev_start_and_bootstrap_auto_start_at_level_4() -> None:
     dev = Cluster(1)
     wait_reads(*dev.addresses)  # until the first transaction is applied, the status shows level 1
-    same([status["level"] for status in dev.wait_equal()], [3], "levels of dev start")
+    same([status["level"] for status in dev.wait_equal()], [4], "levels of dev start")
     cluster = Mixed([NEW] * 3, "--bootstrap", "auto")
-    same(cluster.levels(), [3] * 3, "levels of bootstrap = auto")
+    same(cluster.levels(), [4] * 3, "levels of bootstrap = auto")
     cluster.close()
 
 
@@ -54,17 +47,17 @@ def the_first_request_of_a_secured_cluster_can_add_a_user() -> None:
 
 
 @rule
-def level_3_rejects_a_rollback_and_older_members() -> None:
+def level_4_rejects_a_rollback_and_older_members() -> None:
     cluster = Mixed([NEW])
     done = cluster.command(NEW, "upgrade", "rollback")
     same(done.returncode, 1, "exit status")
     assert "cannot be rolled back" in done.stderr, done.stderr
     with Connection(cluster.addresses[0]) as c:
-        same(refusal(c, "upgrade", 2), "bad_params", "a request for level 2")
+        same(refusal(c, "upgrade", 3), "bad_params", "a request for level 3")
         join = ("member.join", "127.0.0.1:%d" % free_port(), "127.0.0.1:%d" % free_port(), 7)
         same(refusal(c, *join), "other_level", "a join by release 0.1.0")
-        same(refusal(c, *join, level=2), "other_level", "a join by release 0.2.0")
-        same(refusal(c, *join, level=3), "ok", "a join by this build")
+        same(refusal(c, *join, level=3), "other_level", "a join by release 0.4.0")
+        same(refusal(c, *join, level=4), "ok", "a join by this build")
     cluster.close()
 
 

@@ -94,7 +94,8 @@ def beside_0_4_0_at_an_old_level_a_server_waits_for_upgrade_finish():
     wait_for(lambda: "run `tidelock upgrade finish`" in cluster.text(3), "the log names the step")
     same(cluster.levels(), [2] * 3, "levels")
     same([is_served(address) for address in cluster.addresses], [True, True, False])
-    cluster.succeed(NEW, "upgrade", "finish")
+    done = cluster.command(NEW, "upgrade", "finish")  # level 4 must wait for the others
+    same((done.returncode, "raised to 3" in done.stderr), (5, True), done.stderr)
     wait_for(lambda: is_served(cluster.addresses[2]), "the upgraded server serves", 60)
     check_whole(cluster)
     cluster.close()

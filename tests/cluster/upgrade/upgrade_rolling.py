@@ -11,7 +11,7 @@ from typing import Iterator, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Load, Mixed, released  # noqa: E402
-from tidelock import begin, rule, run, wait_for  # noqa: E402
+from tidelock import begin, rule, run, same, wait_for  # noqa: E402
 
 begin(400)
 V4 = released("0.4.0")
@@ -60,13 +60,22 @@ def loaded_cluster(programs: str) -> Iterator[LoadedCluster]:
 
 
 @rule
-def release_0_4_0_upgrades_and_can_return_at_any_time() -> None:
+def release_0_4_0_upgrades_and_can_return_until_the_upgrade_is_finished() -> None:
     with loaded_cluster(V4) as cluster:
         cluster.replace(NEW, 1, 2, 3)
-        cluster.succeed(NEW, "upgrade", "finish")
         cluster.expect_level(3)
         cluster.replace(V4, 1, 2, 3)
+        cluster.replace(NEW, 1, 2)
+        same(cluster.command(NEW, "upgrade", "finish").returncode, 5, "with an old member")
         cluster.expect_level(3)
+        cluster.replace(NEW, 3)
+        cluster.succeed(NEW, "upgrade", "finish")
+        cluster.expect_level(4)
+        cluster.stop(3)
+        old = cluster.start(3, V4).process
+        wait_for(lambda: old.poll() is not None, "0.4.0 exits")
+        assert "level 4" in cluster.text(3)[-2000:], cluster.text(3)[-2000:]
+        cluster.replace(NEW, 3)
 
 
 run()

@@ -3,6 +3,7 @@
 #include "core/resolver/inside.h"
 #include "core/resolver/inspect.h"
 #include "core/resolver/mirrors/mirror_recalls.h"
+#include "tests/lib/machine/level_3.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 #include "tests/lib/recipes/trial_mirror.h"
@@ -386,6 +387,7 @@ static void begin_with_large_parents(void)
     static char large[600000];
 
     begin();
+    lower_to_level_3(&t.machine, t.resolver);
     memset(large, 'x', sizeof large - 1);
     for (int i = 1; i <= LARGE_PARENTS; i++) create(formatted("/p%d", i), large);
 }

@@ -5,6 +5,7 @@
 #include "core/resolver/txn/bookkeeping.h"
 #include "core/tree/tx_meter.h"
 #include "lua/host/host_inside.h"
+#include "tests/lib/machine/level_3.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 
@@ -12,6 +13,7 @@
 static void the_discarded_writes_of_an_expirys_triggers_do_not_add_up(void)
 {
     begin();
+    lower_to_level_3(&t.machine, t.resolver);
     IS(put_source("big", "return { f = function(tx) tx:create('/big', ('x'):rep(500000))\n"
                          "  tx:create('/e', '', { ephemeral = true }) end }"),
        0);

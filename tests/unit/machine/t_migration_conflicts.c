@@ -1,6 +1,7 @@
 /* Migrations, timers and triggers that meet validators, other migrations and other clients. */
 #include "core/resolver/inside.h"
 #include "core/resolver/triggers/timer_failures.h"
+#include "tests/lib/machine/level_3.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 
@@ -550,6 +551,7 @@ static void an_expiry_pays_for_deferring_triggers_below_a_large_position(void)
 {
     for (int kilobytes = 0; kilobytes <= 1000; kilobytes += 1000) {
         begin();
+        lower_to_level_3(&t.machine, t.resolver);
         run("tx:create('/t', '') for i = 1, 50 do tx:create('/t' .. ('/c'):rep(i), '', { "
             "container = true }) end "
             "tx:create('/t' .. ('/c'):rep(51), '', { ttl = 1000 })");

@@ -1,4 +1,5 @@
 /* t_user_shares.c -- the leader's ledger of what each user holds. */
+#include "tests/lib/machine/level_3.h"
 #include "tests/lib/machine/two_users_rig.h"
 
 static void a_session_counts_until_it_is_closed_or_expires(void)
@@ -159,6 +160,8 @@ static void put_large_parents(void)
 {
     static char data[600000], path[16];
 
+    lower_to_level_3(&g.machine, g.resolver);
+    lower_to_level_3(&g.twin, NULL);
     memset(data, 'x', sizeof data - 1);
     for (int i = 0; i < LARGE_PARENTS; i++) {
         snprintf(path, sizeof path, "/p%d", i);

@@ -105,7 +105,7 @@ static void an_early_write_survives_the_crash_of_both_voters(void)
         OK(trio_restart(t, survivor));
         for (uint32_t peer = 1; peer <= 3; peer++) {
             if (peer != survivor)
-                OK(replica_speaks(trio_replica(t, survivor), peer, LEVEL_0_3));
+                OK(replica_speaks(trio_replica(t, survivor), peer, LEVEL_NEWEST));
         }
         release();
         trio_lead(t, 3);

@@ -5,6 +5,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "core/tree/tx_meter.h"
+#include "tests/lib/machine/level_3.h"
 #include "tests/lib/replica/replica_one.h"
 
 static void expensive_calls_end_the_iteration(void)
@@ -177,6 +178,12 @@ static void a_leader_that_stops_drops_its_paused_requests(void)
     end();
 }
 
+static void lower_all_to_level_3(void)
+{
+    for (uint32_t id = 1; id <= 3; id++)
+        lower_to_level_3(&trio_replica(t, id)->machine, trio_replica(t, id)->resolver);
+}
+
 enum { PARENT_BYTES = 1 << 19, CHILDREN_AT_ONCE = UNAPPLIED_COST_MAX / PARENT_BYTES };
 
 /* Server 1 gets more expensive requests than it may resolve, and can apply none of them. */
@@ -185,6 +192,7 @@ static void pile_up_expensive_requests(void)
     static const char data[PARENT_BYTES];
 
     begin(3);
+    lower_all_to_level_3();
     trio_write(t, 1, "/marks", bytes_of(data, sizeof data));
     t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
     for (int i = 0; i < 2 * CHILDREN_AT_ONCE; i++) trio_mark(t, 1);
@@ -314,6 +322,7 @@ static void all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_nee
     struct buf wants = { 0 };
 
     begin(3);
+    lower_all_to_level_3();
     trio_write(t, 1, "/marks", bytes_of(data, sizeof data));
     const uint64_t zxid = trio_replica(t, 1)->machine.zxid;
     const uint64_t announced = t->sent[TRIO_PAXOS + PAXOS_VOTED];
@@ -374,6 +383,7 @@ static void who_changes_large_nodes_waits_for_the_flush_and_others_do_not(void)
     struct resolver *r = replica_resolver(trio_replica(t, 1));
 
     r->permissions.mode = ACCESS_OPEN;
+    lower_all_to_level_3();
     trio_write(t, 1, "/large", bytes_of(data, sizeof data));
     r->permissions.mode = ACCESS_CLOSED;
     r->gate.unflushed_bytes_max = PARENT_BYTES;

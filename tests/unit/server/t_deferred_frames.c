@@ -62,6 +62,14 @@ void __wrap_state_ahead_get(struct state *state, struct buf *cells, struct bytes
     __real_state_ahead_get(state, cells, key);
 }
 
+void __real_state_ahead_get_node(struct state *state, struct buf *cells, struct bytes key);
+void __wrap_state_ahead_get_node(struct state *state, struct buf *cells, struct bytes key);
+void __wrap_state_ahead_get_node(struct state *state, struct buf *cells, struct bytes key)
+{
+    lookups++;
+    __real_state_ahead_get_node(state, cells, key);
+}
+
 static uint64_t on_now_ms(void *ctx)
 {
     (void) ctx;

@@ -8,6 +8,7 @@
 
 #include "core/base/os_time.h"
 #include "core/state/ahead.h"
+#include "core/tree/node.h"
 #include "tests/lib/storage/state_rig.h"
 
 enum { CELLS = 500, ASKS = 64 };
@@ -147,6 +148,38 @@ static void a_huge_ask_is_read_in_slices_up_to_a_limit(void)
     state_ahead(s, &asks[9]);
     for (; done_count() < 10; sched_yield()) state_ahead_turn(s);
     OK(asks[9].read_bytes < 4 * BYTES);
+    state_close(s);
+}
+
+static size_t bytes_read_for(void (*add)(struct state *, struct buf *, struct bytes))
+{
+    done[0] = 0;
+    asks[0] = (struct state_ahead){ .done = on_done };
+    add(s, &asks[0].cells, BYTES_LIT("n/large"));
+    state_ahead(s, &asks[0]);
+    for (; done[0] == 0; sched_yield()) state_ahead_turn(s);
+    return asks[0].read_bytes;
+}
+
+static void data_that_is_apart_is_read_only_for_who_needs_it(void)
+{
+    static char large[2 * NODE_INLINE_BYTES_MAX];
+    struct buf head = { 0 };
+    struct bytes cached;
+
+    cold();
+    node_encode(&head, &(struct node){ .data = { NODE_DATA_APART, sizeof large } });
+    kv_put(state_applied(s), BYTES_LIT("n/large"), buf_bytes(&head), slot);
+    kv_put(state_applied(s), BYTES_LIT("o/large"), bytes_of(large, sizeof large), slot);
+    put("n/last", "");
+    state_flush(s, slot);
+    state_close(s);
+    reopen();
+    IS(bytes_read_for(state_ahead_get), head.len);
+    IS(bytes_read_for(state_ahead_get_node), head.len + sizeof large);
+    OK(kv_get(&state_applied(s)->view, BYTES_LIT("n/large"), &cached));
+    IS(bytes_read_for(state_ahead_get_node), sizeof large);
+    buf_fini(&head);
     state_close(s);
 }
 
@@ -459,6 +492,7 @@ int main(void)
     TEST(what_was_asked_for_is_given_back_once);
     TEST(walks_leave_threads_for_other_reads);
     TEST(a_huge_ask_is_read_in_slices_up_to_a_limit);
+    TEST(data_that_is_apart_is_read_only_for_who_needs_it);
     TEST(what_is_in_memory_is_not_asked_for);
     TEST(a_disk_that_nobody_needs_is_not_cold);
     TEST(a_state_that_closes_gives_back_all);

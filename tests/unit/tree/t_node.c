@@ -77,7 +77,7 @@ static void a_cell_of_another_format_is_named_so(void)
     struct node n;
 
     node_encode(&cell, &sample);
-    cell.ptr[0] = 4;
+    cell.ptr[0] = 5;
     IS(node_decode(buf_bytes(&cell), &n), ERR_OTHER_VERSION);
 }
 
@@ -90,6 +90,24 @@ static void an_acl_comes_back_with_and_without_a_life(void)
         IS(node_decode(buf_bytes(&cell), &got), 0);
         OK(bytes_equal(got.acl, n.acl) && bytes_equal(got.data, n.data) && got.life == n.life);
         IS(node_decode(bytes_of(cell.ptr, cell.len - n.data.len - 1), &got), ERR_DAMAGED);
+    }
+}
+
+static void a_node_that_lacks_its_data_comes_back_with_its_length(void)
+{
+    struct node n = { .data = { NODE_DATA_APART, NODE_INLINE_BYTES_MAX + 1 } }, got;
+
+    for (int i = 0; i < 4; i++) {
+        n.life = i % 2 == 0 ? NODE_STAYS : NODE_CONTAINER;
+        n.acl = i < 2 ? BYTES_LIT("") : BYTES_LIT("list");
+        node_encode(&cell, &n);
+        IS(cell.ptr[0], 4);
+        IS(node_decode(buf_bytes(&cell), &got), 0);
+        OK(node_lacks_data(&got) && got.data.len == n.data.len);
+        OK(bytes_equal(got.acl, n.acl) && got.life == n.life);
+        IS(node_decode(bytes_of(cell.ptr, cell.len - 1), &got), ERR_DAMAGED);
+        buf_put_u8(&cell, 0);
+        IS(node_decode(buf_bytes(&cell), &got), ERR_DAMAGED);
     }
 }
 
@@ -368,6 +386,7 @@ int main(void)
     TEST(a_cell_cut_short_is_damaged);
     TEST(a_cell_of_another_format_is_named_so);
     TEST(an_acl_comes_back_with_and_without_a_life);
+    TEST(a_node_that_lacks_its_data_comes_back_with_its_length);
     TEST(a_cell_with_unknown_flags_is_damaged);
     TEST(a_life_comes_back_and_a_plain_node_keeps_its_first_format);
     TEST(a_life_that_does_not_fit_its_node_is_damaged);

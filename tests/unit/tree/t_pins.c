@@ -2,6 +2,7 @@
  *
  * Method: operations are applied to a tree in memory. A subtree is printed when it is pinned, and
  * the pin must later print the same text. */
+#include "core/base/level.h"
 #include "core/base/rng.h"
 #include "core/kv/pause.h"
 #include "core/tree/path.h"
@@ -34,7 +35,7 @@ static void apply(enum op_kind kind, const char *path, struct bytes data)
     const struct op op = { .kind = kind, .path = bytes_str(path), .data = data };
 
     pins_before_op(&pins, &op, zxid);
-    tree_apply(&state, &(struct tree_context){ .zxid = zxid }, &op);
+    tree_apply(&state, &(struct tree_context){ .zxid = zxid, .level = LEVEL_NEWEST }, &op);
 }
 
 static void change(enum op_kind kind, const char *path)
@@ -94,15 +95,17 @@ enum { PATHS = sizeof paths / sizeof *paths };
 static void apply_at_random(struct rng *rng)
 {
     const char *path = paths[1 + rng_below(rng, PATHS - 1)];
-    const uint8_t data = (uint8_t) ('a' + rng_below(rng, 26));
+    static uint8_t data[NODE_INLINE_BYTES_MAX + 1];
+    const size_t len = rng_below(rng, 8) == 0 ? sizeof data : 1;
     struct node n;
 
+    data[0] = (uint8_t) ('a' + rng_below(rng, 26));
     if (node_find(&state.view, bytes_str(path), &n)) {
         const bool deletes = n.children == 0 && rng_below(rng, 3) > 0;
 
-        apply(deletes ? OP_DELETE : OP_SET, path, bytes_of(&data, 1));
+        apply(deletes ? OP_DELETE : OP_SET, path, bytes_of(data, len));
     } else if (node_find(&state.view, path_parent(bytes_str(path)), &n)) {
-        apply(OP_CREATE, path, bytes_of(&data, 1));
+        apply(OP_CREATE, path, bytes_of(data, len));
     }
 }
 

@@ -189,7 +189,8 @@ static int answer_node_read(struct buf *out, struct job *j, struct buf *scratch)
         rpc_error(out, j->id, ERR_BAD_OPTION, LISTING_GONE_WHY);
         return ERR_BAD_OPTION;
     }
-    if (!node_find(listing.view, args.path, &n)) {
+    if (!(j->method == METHOD_GET ? node_find : node_read_head)(listing.view, args.path,
+                                                                &n)) {
         code = args.path.len > PATH_BYTES_MAX ? ERR_TOO_LARGE : ERR_NO_NODE;
         return fail_at(out, j, code, args.path, scratch);
     }
@@ -223,7 +224,7 @@ static void answer_watch(struct buf *out, const struct job *j, struct kv_view *v
     CHECK(watch_list_next(&list, &args));
     rpc_response_begin(out, j->id);
     pack_map(out, 2);
-    if (node_read(view, args.path, &n) && !conn_acl_hides(j->conn, args.path, &n)) {
+    if (node_read_head(view, args.path, &n) && !conn_acl_hides(j->conn, args.path, &n)) {
         const struct stat_view stat = node_stat(&n);
         answer_put_result_stat(out, j, &stat);
     } else {

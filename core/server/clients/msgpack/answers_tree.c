@@ -110,6 +110,7 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
     if (args->after.len > 0 && hidden_is(&page.hidden, args->after, false))
         page.hides_data = !path_is_reserved(args->after);
     tree_walk_init(&w, view, args->path, args->after);
+    w.omits_data = true;
     w.has_left = climbed_len > 0;
     if (w.has_left) w.path.len = climbed_len;
     for (;;) {
@@ -139,6 +140,13 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
         if (w.has_left || hidden_is(&page.hidden, buf_bytes(&w.path), false)) {
             page.hides_data |= !path_is_reserved(buf_bytes(&w.path));
             continue;
+        }
+        if (args->data && node_lacks_data(&n)) {
+            const bool is_loaded = node_load_data(view, buf_bytes(&w.path), &n);
+
+            CHECK(is_loaded || c == NULL);
+            if (!is_loaded) break;
+            page.steps += n.data.len / METER_DATA_BYTES;
         }
         put_node(nodes, c, buf_bytes(&w.path), &n, args->data);
         page.count++;

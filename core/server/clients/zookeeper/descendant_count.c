@@ -37,6 +37,8 @@ static bool has_passed(const struct zk_count *n, struct bytes path)
 static uint64_t walk_one(struct zk_count *n, struct kv_view *view)
 {
     struct node node;
+
+    n->walk.omits_data = true;
     const enum walk_step step = walk_next(&n->walk, view, &node);
     const struct bytes path = buf_bytes(&n->walk.passed);
 
