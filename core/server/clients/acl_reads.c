@@ -51,10 +51,10 @@ bool conn_sees_acl(const struct conn *c, struct bytes path, struct bytes acl)
     return !acl_has_hashes(acl) || conn_acl_admits(c, path, acl, ACL_ADMIN);
 }
 
-bool conn_acl_denies_backup(const struct conn *c, struct bytes cells)
+bool conn_acl_denies_backup(const struct conn *c, struct bytes cells, bool skips)
 {
     struct buf path = { 0 };
-    bool denies = false;
+    bool denies = skips && cells.len > 0;
     struct node n;
 
     if (!subject_of(c).is_anonymous && conn_is_granted(c, CLUSTER_BACKUP)) return false;

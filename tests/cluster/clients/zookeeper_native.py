@@ -276,19 +276,14 @@ def only_an_administrator_saves_a_backup_with_private_nodes():
 
 
 @rule
-def a_denied_backup_sends_no_large_private_data():
-    """Such data is stored apart from its node and its ACL."""
-    create("/large/public", bytes(900000))
-    for i in range(3):
-        create("/large/secret%d" % i, b"s3cret" * 150000, PRIVATE)
+def a_backups_cursor_cannot_skip_the_acl_of_large_data():
+    """Such data is stored after all nodes, under a key that starts with "o"."""
+    create("/large", b"s3cret" * 1000, PRIVATE)
     with Connection(address) as c:
-        slot, code, received = c.call("backup.read")["slot"], "ok", b""
-        while code == "ok":
-            try:
-                received += c.call("backup.read", slot=slot)["cells"]
-            except Refused as error:
-                code = error.name
-    same((code, b"s3cret" in received), (DENIED, False))
+        same(refusal(c, "backup.read", slot=c.call("backup.read")["slot"], after="o"), DENIED)
+    with Connection(admin) as c:
+        chunk = c.call("backup.read", slot=c.call("backup.read")["slot"], after="o")
+        assert b"s3cret" in chunk["cells"]
 
 
 @rule

@@ -36,7 +36,7 @@ bool driver_differs(const struct driver *d)
 {
     return fake.differs;
 }
-bool conn_acl_denies_backup(const struct conn *c, struct bytes entries)
+bool conn_acl_denies_backup(const struct conn *c, struct bytes entries, bool skips)
 {
     return false;
 }

@@ -74,6 +74,7 @@ static void begin(struct service *s, struct backups *b)
         return;
     }
     b->open = true;
+    buf_clear(&b->sent);
     code = describe(s, &head);
     if (code != 0) {
         refuse(s, b, code, "this server has no data to back up");
@@ -86,6 +87,16 @@ static void begin(struct service *s, struct backups *b)
 
 /* --- later responses --- */
 
+static void note_sent(struct backups *b, struct bytes cells)
+{
+    struct reader r = reader_of(cells);
+    struct bytes key, value, last = { 0 };
+
+    while (backup_cell_next(&r, &key, &value)) last = key;
+    buf_clear(&b->sent);
+    buf_put_bytes_raw(&b->sent, last);
+}
+
 static void put_cells(struct service *s, struct backups *b)
 {
     const struct bytes after = buf_bytes(&b->after);
@@ -94,7 +105,8 @@ static void put_cells(struct service *s, struct backups *b)
 
     if (out_queued(&b->reader->out) >= BACKUP_CHUNK_BYTES) return;
     if (!backup_snapshot_read(s->driver, after, BACKUP_CHUNK_BYTES, &cells, &last)) return;
-    if (conn_acl_denies_backup(b->reader, buf_bytes(&cells))) {
+    if (conn_acl_denies_backup(b->reader, buf_bytes(&cells),
+                               bytes_cmp(after, buf_bytes(&b->sent)) > 0)) {
         refuse(s, b, ERR_NOT_PERMITTED,
                "ZooKeeper ACLs protect some nodes: save the backup as an administrator, "
                "such as "
@@ -102,6 +114,7 @@ static void put_cells(struct service *s, struct backups *b)
         buf_fini(&cells);
         return;
     }
+    note_sent(b, buf_bytes(&cells));
     out = conn_out(b->reader);
     rpc_response_begin(out, b->msgid);
     pack_map(out, 2);
@@ -197,4 +210,5 @@ void backups_leave(struct conn *c)
 void backups_fini(struct backups *b)
 {
     buf_fini(&b->after);
+    buf_fini(&b->sent);
 }

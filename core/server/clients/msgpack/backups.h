@@ -25,6 +25,7 @@ struct backups {
     bool asked; /* a request is waiting for its response */
     uint32_t msgid;
     struct buf after; /* the pending request's chunk starts after this key */
+    struct buf sent;  /* the last key of the previous chunk */
     uint64_t heard_ms;
 };
 
