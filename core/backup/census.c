@@ -24,7 +24,7 @@ static int add_node(struct census *c, struct bytes key, struct bytes value)
 
     if (code != 0) return code;
     c->tally.nodes++;
-    c->tally.bytes += n.data.len;
+    if (!node_lacks_data(&n)) c->tally.bytes += n.data.len;
     if (!c->counts) return 0;
     node_key_path(&c->path, key);
     quotas_account(&c->found, 0, buf_bytes(&c->path), 1, (int64_t) n.data.len);
@@ -34,6 +34,7 @@ static int add_node(struct census *c, struct bytes key, struct bytes value)
 int census_add(struct census *c, struct bytes key, struct bytes value)
 {
     if (key.ptr[0] == 'n') return add_node(c, key, value);
+    if (key.ptr[0] == 'o') c->tally.bytes += value.len;
     if (key.ptr[0] != 'q') return 0;
     c->tally.quotas++;
     if (!c->counts) kv_put(&c->stated, key, value, 0);

@@ -27,7 +27,7 @@ address = os.environ["TIDELOCK_SERVERS"] = "127.0.0.1:%d" % free_port()
 peer = "127.0.0.1:%d" % free_port()
 Server("--id", "2", "--data", "data", "--client", address, "--peer", peer, "--cluster", "prod",
        "--members", "2=" + peer, "--admin", "off").wait_serving(address)
-native = Connection(address)
+native, root = Connection(address), Connection("unix:" + os.path.abspath("data/admin.sock"))
 for path, data in (("/a", None), ("/a/again", b"1"), ("/a/data", b"1"), ("/a/gone", b""),
                    ("/a/null", None), ("/a/same", b"\xff"), ("/z", bytes(600000)),
                    ("/zz", bytes(600000))):
@@ -256,13 +256,13 @@ def a_server_gives_its_snapshot_to_one_reader_at_a_time():
 
 def replaying_cluster(alter=bytes):
     """Three servers that respond to `backup.read` as the real server does now."""
-    head, chunks, cluster = native.call("backup.read"), {}, ScriptedCluster(3)
+    head, chunks, cluster = root.call("backup.read"), {}, ScriptedCluster(3)
 
     def respond(options=None):
         if not options:
             return head
         if options["after"] not in chunks:
-            chunk = native.call("backup.read", **options)
+            chunk = root.call("backup.read", **options)
             chunks[options["after"]] = dict(chunk, cells=alter(chunk["cells"]))
         return chunks[options["after"]]
     cluster.respond("backup.read", respond)
@@ -323,6 +323,8 @@ def verify_finds_contents_that_contradict_the_totals_despite_valid_checksums():
             (lambda cells: re.sub(rb"q1(.inside)", rb"q2\1", cells), "the quota on /q1"),
             # The header counts a node that is now an entry of another kind.
             (lambda cells: re.sub(rb"n(.{1,4}zz.last)", rb"o\1", cells), "match its header"),
+            # The same for the data of a large node.
+            (lambda cells: cells.replace(b"o/\0zz", b"p/\0zz"), "match its header"),
             # The same for a quota, so that only the number of quotas differs.
             (lambda cells: re.sub(rb"q/a", b"p/a", cells), "quotas: 1")):
         replaying_cluster(alter)
