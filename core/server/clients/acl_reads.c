@@ -5,6 +5,7 @@
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 
 static struct acl_subject subject_of(const struct conn *c)
 {
@@ -51,16 +52,33 @@ bool conn_sees_acl(const struct conn *c, struct bytes path, struct bytes acl)
     return !acl_has_hashes(acl) || conn_acl_admits(c, path, acl, ACL_ADMIN);
 }
 
-bool conn_acl_denies_backup(const struct conn *c, struct bytes cells, bool skips)
+/* The paths of ephemeral nodes come before all nodes, so the current tree must answer for them. */
+static bool hides_ancestor(const struct conn *c, struct bytes path, uint64_t loaded_max)
 {
+    struct kv_view *view = driver_view(c->service->driver);
+
+    while (!path_is_root(path)) {
+        path = path_parent(path);
+        if (conn_acl_hides_path(c, view, path) || kv_loaded_bytes(view) > loaded_max)
+            return true;
+    }
+    return false;
+}
+
+bool conn_acl_denies_backup(const struct conn *c, struct bytes cells, bool is_unsure)
+{
+    const uint64_t loaded_max =
+        kv_loaded_bytes(driver_view(c->service->driver)) + TX_HELD_BYTES_MAX;
     struct buf path = { 0 };
-    bool denies = skips && cells.len > 0;
+    bool denies = is_unsure && cells.len > 0;
     struct node n;
 
     if (!subject_of(c).is_anonymous && conn_is_granted(c, CLUSTER_BACKUP)) return false;
     for (struct reader r = reader_of(cells); !denies && reader_left(&r) > 0;) {
         const struct bytes key = read_bytes(&r, SIZE_MAX), cell = read_bytes(&r, SIZE_MAX);
 
+        if (bytes_begin_with(key, BYTES_LIT("e")))
+            denies = hides_ancestor(c, node_owner_key_path(key), loaded_max);
         if (!bytes_begin_with(key, BYTES_LIT("n")) || node_decode(cell, &n) != 0 ||
             n.acl.len == 0)
             continue;

@@ -24,9 +24,10 @@ bool conn_acl_hides_path(const struct conn *c, struct kv_view *view, struct byte
 /* True if the connection may see the ACL itself. It must be allowed to read the node. */
 bool conn_sees_acl(const struct conn *c, struct bytes path, struct bytes acl);
 /* True if a chunk of a backup has a node or an ACL that the connection may not read. The
- * permission `backup` passes all ACLs, but not where everybody has it. Others must not skip entries,
- * because a node's ACL also protects later ones: its large data, and the names of its children. */
-bool conn_acl_denies_backup(const struct conn *c, struct bytes cells, bool skips);
+ * permission `backup` passes all ACLs, but not where everybody has it. An ACL also protects other
+ * entries: large data, and the names of children. The check therefore `is_unsure`, and denies, if the
+ * reader has skipped entries or a private node has changed since the backup began. */
+bool conn_acl_denies_backup(const struct conn *c, struct bytes cells, bool is_unsure);
 /* Replaces `out` with the NUL-terminated error message for a read that an ACL denies. */
 void acl_read_denial_text(struct buf *out, struct bytes path);
 

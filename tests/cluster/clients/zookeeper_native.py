@@ -287,6 +287,25 @@ def a_backups_cursor_cannot_skip_the_acl_of_large_data():
 
 
 @rule
+def a_backup_does_not_begin_with_the_ephemeral_names_below_a_private_node():
+    """Those are indexed before all nodes, and here a public node ends the first response."""
+    second = "127.0.0.1:%d" % free_port()
+    alone = Server("--id", "1", "--data", folder + "/alone", "--client", second, "--admin", "off")
+    alone.wait_serving(second)
+    owner = Session([second])
+    owner.write("multi", [["create", "/a%d" % i, bytes(4000)] for i in range(100)])
+    owner.write("create", "/z/open/name", b"", parents=True, ephemeral=True)
+    with Connection("unix:%s/alone/admin.sock" % folder) as boss, Connection(second) as c:
+        assert b"/z/open/name" in c.call("backup.read", slot=c.call("backup.read")["slot"])["cells"]
+        boss.call("multi", [["restore", "/z", {"acl": PRIVATE}]])
+        same(refusal(c, "backup.read", slot=c.call("backup.read")["slot"]), DENIED)
+        slot = c.call("backup.read")["slot"]
+        boss.call("delete_tree", "/z")
+        same(refusal(c, "backup.read", slot=slot), DENIED, "after the node is gone")
+    alone.end()
+
+
+@rule
 def a_zookeeper_lock_fails_where_a_native_lock_is_held():
     session, client = Session([address]), zk.Client([port])
     for function, args in (("lock.acquire", {}), ("election.campaign", {"value": "x"}),

@@ -36,9 +36,13 @@ bool driver_differs(const struct driver *d)
 {
     return fake.differs;
 }
-bool conn_acl_denies_backup(const struct conn *c, struct bytes entries, bool skips)
+bool conn_acl_denies_backup(const struct conn *c, struct bytes entries, bool is_unsure)
 {
     return false;
+}
+const struct tree_tally *driver_tally(const struct driver *d)
+{
+    return &machine.tally;
 }
 uint64_t driver_founding(const struct driver *d)
 {

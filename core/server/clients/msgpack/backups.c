@@ -105,8 +105,10 @@ static void put_cells(struct service *s, struct backups *b)
 
     if (out_queued(&b->reader->out) >= BACKUP_CHUNK_BYTES) return;
     if (!backup_snapshot_read(s->driver, after, BACKUP_CHUNK_BYTES, &cells, &last)) return;
-    if (conn_acl_denies_backup(b->reader, buf_bytes(&cells),
-                               bytes_cmp(after, buf_bytes(&b->sent)) > 0)) {
+    const bool is_unsure = bytes_cmp(after, buf_bytes(&b->sent)) > 0 ||
+                           driver_tally(s->driver)->private_zxid != b->private_zxid;
+
+    if (conn_acl_denies_backup(b->reader, buf_bytes(&cells), is_unsure)) {
         refuse(s, b, ERR_NOT_PERMITTED,
                "ZooKeeper ACLs protect some nodes: save the backup as an administrator, "
                "such as "
@@ -191,6 +193,7 @@ void backups_ask(struct conn *c, uint32_t msgid, const struct rpc_values *values
     if (slot == 0) {
         end(s, b);
         b->slot = backup_snapshot_prepare(s->driver);
+        b->private_zxid = driver_tally(s->driver)->private_zxid;
     }
     b->reader = c;
     b->asked = true;

@@ -24,8 +24,9 @@ struct backups {
     uint64_t slot;
     bool asked; /* a request is waiting for its response */
     uint32_t msgid;
-    struct buf after; /* the pending request's chunk starts after this key */
-    struct buf sent;  /* the last key of the previous chunk */
+    struct buf after;      /* the pending request's chunk starts after this key */
+    struct buf sent;       /* the last key of the previous chunk */
+    uint64_t private_zxid; /* of the tree's tally, when the backup began */
     uint64_t heard_ms;
 };
 
