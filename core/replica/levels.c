@@ -71,6 +71,12 @@ struct format_version levels_initial(const struct replica *r)
     if (level.number == LEVEL_FIRST) level.founding = r->config.founding;
     level.created_at_0_3 = !r->membership.stated;
     level.number = r->membership.stated ? LEVEL_SERVED : LEVEL_NEWEST;
+    /* A new cluster must not shut out an initial member that runs the previous release. */
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        const uint32_t speaks = r->levels.speaks[id - 1];
+
+        if (speaks >= LEVEL_SERVED && speaks < level.number) level.number = speaks;
+    }
     return level;
 }
 

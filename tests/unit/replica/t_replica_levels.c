@@ -49,6 +49,18 @@ static void a_new_leader_raises_an_old_level_and_then_serves(void)
     end();
 }
 
+static void a_new_cluster_starts_at_the_newest_level_that_its_members_support(void)
+{
+    for (uint32_t level = LEVEL_SERVED; level <= LEVEL_NEWEST; level++) {
+        t = trio_new(3);
+        OK(replica_speaks(trio_replica(t, 1), 3, level));
+        trio_lead(t, 1);
+        spread();
+        IS(trio_status(t, 3).level.number, level);
+        end();
+    }
+}
+
 static void a_server_with_old_data_answers_and_forwards_nothing(void)
 {
     for (uint32_t id = 1; id <= 2; id++) {
@@ -130,6 +142,7 @@ static void a_migration_keeps_the_lineage_or_gives_one_to_a_state_without_it(voi
 int main(void)
 {
     TEST(a_new_leader_raises_an_old_level_and_then_serves);
+    TEST(a_new_cluster_starts_at_the_newest_level_that_its_members_support);
     TEST(a_server_with_old_data_answers_and_forwards_nothing);
     TEST(a_release_that_cannot_serve_the_level_is_sent_nothing_and_not_heard);
     TEST(an_old_release_is_refused_even_while_the_data_is_as_old);
