@@ -11,8 +11,8 @@
     "again.\n" WRITE_HELP
 
 #define COPY_HELP                                                                           \
-    "Copies up to 10,000 nodes in one transaction. Ephemeral nodes are skipped. The\n"      \
-    "destination TO must not exist yet, but its parent node must exist.\n" WRITE_HELP
+    "Copies up to 10,000 nodes and 3 MiB in one transaction. Ephemeral nodes are\n"         \
+    "skipped. The destination TO must not exist yet, but its parent must.\n" WRITE_HELP
 
 #define MIRROR_ENABLE_HELP                                                                  \
     "A linearizable mirror is a copy of a subtree in a client's memory that never\n"        \
