@@ -101,12 +101,16 @@ static void note_step(struct plan *p, const msgpack_object *entry)
     p->deletion.time_ms = field_uint(entry, "time_ms");
 }
 
+static bool is_of_top(const struct plan *p, const msgpack_object *entry, const char *kind)
+{
+    return entry_is(entry, kind) &&
+           bytes_equal(field_bytes(entry, "path"), bytes_str(p->o->words[0]));
+}
+
 static void choose_latest(struct plan *p, const msgpack_object *entry)
 {
     p->at = (struct moment){ "zxid", field_uint(entry, "zxid") - 1 };
-    p->deletion.is_traced =
-        entry_is(entry, "delete") &&
-        bytes_equal(field_bytes(entry, "path"), bytes_str(p->o->words[0]));
+    p->deletion.is_traced = is_of_top(p, entry, "delete");
     note_step(p, entry);
 }
 
@@ -115,7 +119,8 @@ static bool trace_deletion(struct plan *p, const msgpack_object *entry)
 {
     if (entry_is(entry, "delete") && field_uint(entry, "session") == p->deletion.session)
         note_step(p, entry);
-    if (field_uint(entry, "time_ms") + STEP_PAUSE_MS_MAX < p->deletion.time_ms)
+    if (is_of_top(p, entry, "create") ||
+        field_uint(entry, "time_ms") + STEP_PAUSE_MS_MAX < p->deletion.time_ms)
         return false;
     p->is_incomplete = !entry_is_change(entry) && !entry_is(entry, "erased");
     return !p->is_incomplete;
@@ -190,6 +195,16 @@ static int read_plan(struct plan *p)
     const int code = read_changes(p);
 
     if (code != 0) return code;
+    if (p->is_incomplete && p->deletion.is_traced) {
+        char why[200];
+
+        snprintf(why, sizeof why,
+                 "has an incomplete history, so its deletion may have had earlier steps: "
+                 "to undo the "
+                 "recorded ones, pass --recursive --at %" PRIu64,
+                 p->deletion.zxid - 1);
+        return refuse(p, ERR_LAGGED, path, why);
+    }
     if (p->is_incomplete || (p->at.field == NULL && p->has_skipped_gap))
         return refuse(p, ERR_LAGGED, path,
                       "has an incomplete history: see `tidelock history`");

@@ -9,7 +9,8 @@ from tidelock import Connection, begin, refusal, rule, run, same, wait_for  # no
 
 begin(900)  # the previous release may have to be built first
 OLD = released()
-cluster = Mixed([NEW, OLD, OLD])
+cluster = Mixed([OLD] * 3)
+cluster.roll(1, NEW)
 
 
 def kinds(path):
@@ -31,6 +32,25 @@ def the_time_in_which_the_previous_release_ran_is_a_gap():
     same(kinds("/a")[:3], ["set", "gap", "create"])
     cluster.succeed(NEW, "--servers", cluster.nodes[1], "forget", "/a")
     same(kinds("/a")[0], "erased")
+
+
+@rule
+def a_subtree_that_is_deleted_soon_after_a_gap_is_reverted():
+    def tidelock(*words):
+        return cluster.command(NEW, "--servers", cluster.nodes[1], *words)
+
+    tidelock("create", "/older/a", "1", "--parents")
+    cluster.roll(1, OLD)
+    tidelock("set", "/older/a", "2")
+    cluster.roll(1, NEW)
+    tidelock("create", "/newer/a", "2", "--parents")
+    for top in "/newer", "/older":
+        tidelock("delete", top, "--recursive")
+        done = tidelock("revert", top, "--recursive")
+        if top == "/older" and done.returncode != 0:  # the gap might hide an earlier step
+            at = done.stderr.split()[-1].strip(")")
+            done = tidelock("revert", top, "--recursive", "--at", at)
+        same((done.returncode, tidelock("get", top + "/a").stdout), (0, "2"), done.stderr)
 
 
 def is_thinned(c):
