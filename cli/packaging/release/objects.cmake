@@ -16,14 +16,15 @@ if(TIDELOCK_LTO)
 endif()
 
 # The objects come first, and then whatever they need from the layers. Our names become local,
-# because some of them, such as history_init, also exist in the libraries.
+# because some of them, such as history_init, also exist in the libraries. C++ names stay global,
+# because the linker keeps one copy of each inline function, and RocksDB must find it.
 function(program_object object objects layers) # further arguments are options for the link
   list(TRANSFORM layers REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
   add_custom_command(
     OUTPUT ${object}
     COMMAND ${CMAKE_C_COMPILER} -r ${optimization} ${ARGN} -o ${object} ${objects}
             -Wl,-u,tl_seal_functions,--start-group ${archives} -Wl,--end-group
-    COMMAND ${CMAKE_OBJCOPY} -G main -G tl_seal_functions ${object}
+    COMMAND ${CMAKE_OBJCOPY} -w -G main -G tl_seal_functions -G _Z* ${object}
     DEPENDS ${objects} ${layers} COMMAND_EXPAND_LISTS VERBATIM)
 endfunction()
 add_library(server_main OBJECT cli/tidelockd/tidelockd.c)
