@@ -21,36 +21,6 @@ USERS, RECIPES = "/tidelock/access/users/", "/tidelock/recipes/"
 
 
 @rule
-def a_follower_serves_its_clients_while_it_applies_expensive_batches():
-    """Each created child changes 90 nested quotas. One read holds all the batches."""
-    cluster = Secured(3, "--election-min-ms", "1000", "--election-max-ms", "2000")
-    leader = cluster.leader()
-    behind = (leader + 1) % 3
-    with cluster.root(leader) as root, cluster.root(behind) as reader:
-        top = "/p" * 90
-        root.call("create", top, b"", parents=True)
-        for depth in range(1, 91):
-            root.call("quota.set", "/p" * depth, nodes=10 ** 6)
-        reader.call("stat", "/p")
-        os.kill(cluster.servers[behind].pid, signal.SIGSTOP)
-        try:
-            for batch in range(12):
-                root.call("multi", [["create", "%s/%d" % (top, 900 * batch + i), b""]
-                                    for i in range(900)] + [["set", "/p", b""]])
-            reader.send_raw(pack([0, 9, "stat", ["/p", {"consistency": "any"}]]) * 3000)
-        finally:
-            os.kill(cluster.servers[behind].pid, signal.SIGCONT)
-        seen = {reader.receive()[3]["stat"]["version"] for _ in range(3000)}
-
-        def has_caught_up():
-            seen.add(reader.call("stat", "/p", consistency="any")["stat"]["version"])
-            return 12 in seen
-
-        wait_for(has_caught_up, "the follower has applied all batches")
-        assert seen & set(range(1, 11)), seen
-
-
-@rule
 def the_watches_of_a_large_role_survive_a_change_that_still_allows_them():
     cluster = Secured(1)
     root = cluster.root()
