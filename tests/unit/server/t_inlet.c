@@ -50,7 +50,8 @@ static void on_connection(uv_stream_t *listener, int status)
 /* Returns the sender's socket. The inlet skips the hello. */
 static int connect_inlet(uv_tcp_t *listener, struct inlet **inlet)
 {
-    struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    struct sockaddr_in at = { .sin_family = AF_INET,
+                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     const int sender = socket(AF_INET, SOCK_STREAM, 0);
     int size = sizeof at;
 
