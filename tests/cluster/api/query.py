@@ -7,7 +7,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import PATIENT, Cluster, Connection, Refused, Session, begin, refusal, rule, run, same
+from tidelock import (PATIENT, Cluster, Connection, Refused, Session, begin, refusal, rule, run,
+                      same, wait_for)
 
 SOURCE = b"""return {
   read = function(tx, path) return tx:get(path) end,
@@ -133,25 +134,22 @@ def a_value_written_past_the_recipe_is_called_for_not_queried():
         same(c.call("query", "config.get", {"path": "/c"})["value"]["data"], "plain", "query")
 
 
-def spin(node, count):
-    """Asks for so many runaways at once and checks that others are served meanwhile."""
-    other = cluster.connect(node)
-    with cluster.connect(node) as c:
+def read_overtakes_runaways(node, count):
+    """False also if this process stalled, so the caller tries again."""
+    with cluster.connect(node) as c, cluster.connect(node) as other:
         sent = [c.send("query", "q.spin", None, consistency="any" if i % 2 else "strong")
                 for i in range(count)]
-        slowest, until = 0.0, time.monotonic() + 1
-        while time.monotonic() < until:
-            start = time.monotonic()
-            other.call("get", "/a")
-            slowest = max(slowest, time.monotonic() - start)
-        for msgid in sent:
-            try:
-                c.answer(msgid)
-                raise AssertionError("a runaway came to an end")
-            except Refused as e:
-                same(e.name, "over_budget", "answer")
-    other.close()
-    return slowest
+        errors = [c.receive()[2]]
+        other.call("get", "/a")
+        stats = other.call("recipe.stats")["functions"]
+        errors += [c.receive()[2] for _ in sent[1:]]
+        same({error["name"] for error in errors}, {"over_budget"})
+        ran_later = runs_of_spin(other.call("recipe.stats")["functions"]) - runs_of_spin(stats)
+    return ran_later > count / 2
+
+
+def runs_of_spin(functions):
+    return sum(f["runs"] for f in functions if f["name"] == "q.spin")
 
 
 @rule
@@ -159,9 +157,7 @@ def runaways_cost_their_budget_and_no_leader_its_reign():
     leader = cluster.leader()
     before = cluster.told(leader)["round"]
     for node in (leader, cluster.follower()):
-        slowest = spin(node, 100)
-        print("# the slowest read beside 100 runaways: %.0f ms" % (slowest * 1000))
-        assert slowest < 1, "a read took %.1f s beside runaways" % slowest
+        wait_for(lambda n=node: read_overtakes_runaways(n, 100), "a read overtakes most runaways")
     same(cluster.told(leader)["round"], before, "round")
     for node in cluster.nodes:  # the election timeouts are long here, but CPU time shows a stall
         with open(os.path.join(cluster.dir, "node-%d.log" % node), errors="replace") as log:
