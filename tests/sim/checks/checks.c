@@ -16,6 +16,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/base/hash.h"
 #include "core/machine/batch.h"
 #include "core/replica/frame.h"
@@ -76,6 +77,7 @@ struct checks {
     struct created *created; /* open addressing by value */
     struct told *zxids; /* by zxid, which may leap once */
     uint64_t zxids_count;
+    uint32_t level; /* of the newest batch */
     uint64_t *requests; /* S8: those that took effect; open addressing */
     struct ack acks[ACKS_MAX]; /* not judged yet */
     uint32_t acks_count;
@@ -272,6 +274,8 @@ static void remember_zxids(struct world *w, struct slot_truth *truth,
     if (batch_decode(blob_bytes(p->batch), &b) != 0) broken(w, "a chosen batch is no batch");
     if (b.count > 0) truth->zxid_first = b.zxid_first;
     if (b.count > 0) truth->zxid_last = b.zxid_first + b.count - 1;
+    w->stats.upgrades += w->checks->level == LEVEL_NEWEST - 1 && b.level == LEVEL_NEWEST;
+    w->checks->level = b.level;
     for (uint32_t i = 0; i < b.count; i++) {
         uint64_t zxid = b.zxid_first + i;
 

@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "tests/sim/operator/admin.h"
+#include "tests/sim/operator/upgrade.h"
 #include "tests/sim/checks/checks.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/faults/faults.h"
@@ -202,6 +203,7 @@ void life_run(struct world *w)
     guests_start(w);
     faults_start(w);
     admin_start(w);
+    upgrade_start(w);
     subtree_workload_start(w);
     timer_workload_start(w);
     zookeeper_clients_start(w);

@@ -76,11 +76,11 @@ static void print_sum(const struct stats *s, double took)
     printf("in all: slots %" PRIu64 ", void batches %" PRIu64 ", sessions expired %" PRIu64
            ", locks granted %" PRIu64 ", guarded writes %" PRIu64 " (refused %" PRIu64
            "), restarts %" PRIu64 ", states installed %" PRIu64 ", members changed %" PRIu64
-           " (joined %" PRIu64 "), read rounds spared by leases %" PRIu64
+           " (joined %" PRIu64 "), upgrades %" PRIu64 ", read rounds spared by leases %" PRIu64
            ", requests judged by rules %" PRIu64 " (refused %" PRIu64
            "), waits for cold disks %" PRIu64 " ms\nguests: ",
            s->slots, s->voids, s->expiries, s->grants, s->guarded, s->guards_refused,
-           s->restarts, s->installs, s->rosters, s->joins, s->spared,
+           s->restarts, s->installs, s->rosters, s->joins, s->upgrades, s->spared,
            s->judged, s->not_permitted, s->waited_us / 1000);
     printf("requests %" PRIu64 ", events told %" PRIu64 ", sessions attached again %" PRIu64
            ", watches armed again %" PRIu64 ", of which lagged %" PRIu64

@@ -124,7 +124,7 @@ static void draw_auth_workload(uint64_t seed, struct options *o)
     if (o->auth_workload) o->guests = 0;
 }
 
-/* An eighth of the seeds without upgrades: older programs do not pace their links. */
+/* An eighth of the seeds. */
 static void draw_bandwidth(uint64_t seed, struct options *o)
 {
     struct rng rng;
@@ -134,6 +134,16 @@ static void draw_bandwidth(uint64_t seed, struct options *o)
     o->link_kbit = between(&rng, 10000, 50000);
     o->own_bytes = between(&rng, 1000, 300000);
     o->distance_us = maybe(&rng, rng_below(&rng, 4) == 0 ? 150000 : 40000);
+}
+
+/* The levels differ in how they store large values, so half of the seeds with those upgrade. */
+static void draw_upgrade(uint64_t seed, struct options *o)
+{
+    struct rng rng;
+
+    rng_init(&rng, seed ^ 0x1e7e1);
+    if (rng_below(&rng, o->own_bytes > 0 ? 2 : 8) == 0)
+        o->upgrade_ms = between(&rng, o->life_ms / 4, o->life_ms / 2);
 }
 
 struct options options_draw(uint64_t seed)
@@ -167,6 +177,7 @@ struct options options_draw(uint64_t seed)
     if (rng_below(&rng, o.subtree_workload ? 2 : 4) == 0) o.cold_us = between(&rng, 50, 600);
     draw_auth_workload(seed, &o);
     draw_bandwidth(seed, &o);
+    draw_upgrade(seed, &o);
     /* Slow links would never catch up with a recipe that writes all the time. */
     o.timer_workload = seed % 5 == 0 && o.link_kbit == 0;
     o.listings = seed % 4 == 1;
@@ -180,7 +191,7 @@ struct options options_calm(uint64_t seed)
 
     o.faults = 0;
     o.use = USE_NOTHING;
-    o.admin_gap_ms = o.cold_us = 0;
+    o.admin_gap_ms = o.cold_us = o.upgrade_ms = 0;
     o.link_kbit = o.own_bytes = o.distance_us = 0;
     o.subtree_workload = o.auth_workload = false;
     o.timer_workload = o.listings = false;
@@ -200,6 +211,7 @@ void options_print(const struct options *o)
            o->session_ms, use_name(o->use), o->use_followed ? ", which is followed" : "",
            o->guests, o->nap_permille, o->bulk_bytes);
     if (o->zookeeper_clients > 0) printf("%u ZooKeeper clients, ", o->zookeeper_clients);
+    if (o->upgrade_ms > 0) printf("an upgrade after %u ms, ", o->upgrade_ms);
     if (o->link_kbit > 0) {
         printf("links of %u kbit/s and %u us, values of %u bytes, ", o->link_kbit,
                o->distance_us, o->own_bytes);

@@ -87,6 +87,7 @@ struct options {
     uint32_t cold_us; /* a read of what was written behind; 0 = all stays in memory */
     uint32_t session_ms;
     uint32_t own_bytes;      /* that clients write into their own nodes; 0 = a few */
+    uint32_t upgrade_ms;     /* until then, servers speak the previous level */
     uint32_t log_slots;      /* that are kept below the flushed ones; 0 = all */
     uint32_t drift_permille; /* how far a clock's rate may be off */
     uint32_t lead_priorities[SIM_NODES_MAX]; /* by id - 1 */

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "tests/sim/operator/admin.h"
+#include "tests/sim/operator/upgrade.h"
 #include "tests/sim/checks/checks.h"
 #include "tests/sim/checks/past_values.h"
 #include "tests/sim/clients/clients.h"
@@ -120,7 +121,8 @@ static void io_answer(void *ctx, uint64_t tag, int code, struct bytes result)
         scenario_requests_answer(n->world, tag, code, result);
     } else if (subtree_workload_owns(tag)) {
         subtree_workload_answer(n->world, tag, code, result);
-    } else if (!timer_workload_owns(tag) && !mirror_workload_owns(tag)) {
+    } else if (!timer_workload_owns(tag) && !mirror_workload_owns(tag) &&
+               !upgrade_owns(tag)) {
         clients_answer(n, tag, code, result);
     }
 }

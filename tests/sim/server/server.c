@@ -6,6 +6,7 @@
 #include "core/replica/next_tick.h"
 #include "lua/host/host.h"
 #include "tests/sim/operator/admin.h"
+#include "tests/sim/operator/upgrade.h"
 #include "tests/sim/checks/checks.h"
 #include "tests/sim/checks/past_values.h"
 #include "tests/sim/clients/clients.h"
@@ -86,7 +87,7 @@ static void tick(struct world *w, void *ctx)
     tick_if_due(n);
     admin_tick(n);
     for (uint32_t id = 1; id <= w->options.nodes; id++) {
-        if (id != n->id) (void) replica_speaks(n->replica, id, LEVEL_NEWEST);
+        if (id != n->id) (void) replica_speaks(n->replica, id, upgrade_level_spoken(w));
     }
     node_soon(n); /* clients have work for a turn, whatever is due */
     world_at(w, 1000 * TICK_MS + rng_below(&w->rng, 1000), tick, e);
@@ -242,8 +243,8 @@ static void greet(struct server *n)
         if (w->cut[id - 1][n->id - 1] || w->cut[n->id - 1][id - 1]) continue;
         if (!meets(n, peer)) broken(w, "node %u refuses one that it never met", n->id);
         refused |= !meets(peer, n);
-        (void) replica_speaks(n->replica, peer->id, LEVEL_NEWEST);
-        (void) replica_speaks(peer->replica, n->id, LEVEL_NEWEST);
+        (void) replica_speaks(n->replica, peer->id, upgrade_level_spoken(w));
+        (void) replica_speaks(peer->replica, n->id, upgrade_level_spoken(w));
         judge(n, peer);
         judge(peer, n);
     }

@@ -20,6 +20,7 @@ struct stats { /* only counts: main.c adds them up as an array */
     uint64_t guest_ops, events_told, rearmed, lagged, attached, taken_over, thefts;
     uint64_t snapshots_told, moved;
     uint64_t grants, guarded, guards_refused, installs, rosters, joins, spared, virtual_ms;
+    uint64_t upgrades;
     uint64_t applied_early, reads_behind_early, peer_confirmed;
     uint64_t uses, uses_withdrawn, uses_died;
     uint64_t zookeeper_writes, zookeeper_resumes;
