@@ -210,7 +210,8 @@ static void put_holders(struct buf *out, const char *indent, const msgpack_objec
     }
     if (field_is_true(lock, "in_delay"))
         buf_printf(out,
-                   "%sits holder has lost it; it becomes free when the lock delay ends\n",
+                   "%sa holder has lost its grant, which stays unavailable until the lock "
+                   "delay ends\n",
                    indent);
     else if (field_uint(lock, "holder_count") == 0) buf_printf(out, "%snot held\n", indent);
 }

@@ -40,9 +40,8 @@ static void put_row(struct buf *out, const msgpack_object *lock)
 
 static bool is_in_use(const msgpack_object *lock)
 {
-    return field_uint(lock, "holder_count") + field_uint(lock, "waiter_count") +
-               field_uint(lock, "absent_waiters") >
-           0;
+    return field_uint(lock, "holder_count") > 0 || field_uint(lock, "waiter_count") > 0 ||
+           field_uint(lock, "absent_waiters") > 0 || field_is_true(lock, "in_delay");
 }
 
 static void put_plain(struct locks_listing *l, const msgpack_object *result)

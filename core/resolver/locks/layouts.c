@@ -8,11 +8,15 @@
     }
 
 const struct holder_layout LAYOUTS[] = {
-    { SUFFIX("/holder"), false, "lock" },       { SUFFIX("/leader"), false, "election" },
-    { SUFFIX("/writer"), false, "rwlock" },     { SUFFIX("/readers"), true, "rwlock" },
-    { SUFFIX("/holders"), true, "semaphore" },  { SUFFIX("/claims"), true, "queue" },
-    { SUFFIX("/members"), true, "registry" },   { SUFFIX("/leases"), true, "id" },
-    { SUFFIX("/workers"), true, "partitions" },
+    { SUFFIX("/holder"), false, "lock", true },
+    { SUFFIX("/leader"), false, "election", true },
+    { SUFFIX("/writer"), false, "rwlock", true },
+    { SUFFIX("/readers"), true, "rwlock", true },
+    { SUFFIX("/holders"), true, "semaphore", true },
+    { SUFFIX("/claims"), true, "queue", false },
+    { SUFFIX("/members"), true, "registry", false },
+    { SUFFIX("/leases"), true, "id", false },
+    { SUFFIX("/workers"), true, "partitions", false },
 };
 const size_t LAYOUTS_COUNT = sizeof LAYOUTS / sizeof *LAYOUTS;
 

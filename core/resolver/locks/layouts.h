@@ -9,6 +9,7 @@ struct holder_layout {
     struct bytes suffix; /* of the holder's node, or of the directory of holders */
     bool is_directory;
     const char *recipe;
+    bool has_delay;
 };
 extern const struct holder_layout LAYOUTS[];
 extern const size_t LAYOUTS_COUNT;

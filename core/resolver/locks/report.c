@@ -3,7 +3,7 @@
 
 #include "core/machine/recipe_viewer.h"
 #include "core/resolver/locks/deadlocks.h"
-#include "core/resolver/locks/layouts.h"
+#include "core/resolver/locks/delays.h"
 #include "core/resolver/locks/waits.h"
 #include "core/tree/path.h"
 
@@ -25,6 +25,7 @@ struct lock_report {
     bool is_cut;        /* `best` begins with `limit` locks in their order */
     uint64_t count;     /* of matching locks */
     uint64_t work, until_us;
+    struct delay_search delays;
 };
 
 static bool path_matches(const struct lock_query *q, struct bytes path)
@@ -185,18 +186,6 @@ static bool find_below(struct resolver *r, struct bytes lock, struct bytes suffi
     return found;
 }
 
-/* Returns the layout of a lost holder's node, which stays during the lock delay; or NULL. */
-static const struct holder_layout *find_delay(struct resolver *r, struct bytes lock)
-{
-    struct node n;
-
-    for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
-        if (!l->is_directory && find_below(r, lock, l->suffix, &n) && n.life == NODE_TTL)
-            return l;
-    }
-    return NULL;
-}
-
 static void gather(struct lock_report *p)
 {
     struct resolver *r = p->r;
@@ -205,7 +194,7 @@ static void gather(struct lock_report *p)
     if (path.len > 0 && (!r->locks->is_loaded || r->locks->has_overflowed))
         locks_load_one(r, path);
     const struct holder_layout *delayed =
-        path.len > 0 && lock_find(r, path) == NULL ? find_delay(r, path) : NULL;
+        path.len > 0 && lock_find(r, path) == NULL ? delay_find(&p->delays, path) : NULL;
 
     if (delayed != NULL)
         lock_set_function(lock_make(r, path), bytes_str(delayed->recipe), BYTES_LIT(""));
@@ -277,11 +266,21 @@ static size_t count_places(struct resolver *r, struct bytes lock)
     return notes < places ? notes : places;
 }
 
+static bool is_in_delay(struct lock_report *p, const struct ranked_lock *e)
+{
+    const struct parked_call **calls = (void *) e->calls.ptr;
+
+    return delay_find(&p->delays, e->lock->path) != NULL ||
+           delay_is_awaited(p->r, e->lock->path, calls, e->calls.len / sizeof *calls);
+}
+
 static void report_lock(struct lock_report *p, struct ranked_lock *e)
 {
     const struct known_lock *l = e->lock;
     const struct parked_call **calls = (void *) e->calls.ptr;
     const size_t count = e->calls.len / sizeof *calls;
+
+    if (count > 0) qsort(calls, count, sizeof *calls, by_age);
     const size_t places = may_read_disk(p) ? count_places(p->r, l->path) : 0;
     struct lock_holder *holders = mem_alloc((l->grant_count + 1) * sizeof *holders);
     struct lock_waiter *waiters = mem_alloc((count + 1) * sizeof *waiters);
@@ -290,8 +289,7 @@ static void report_lock(struct lock_report *p, struct ranked_lock *e)
                             .function = lock_function(l),
                             .stats = l->stats,
                             .waited_ms = e->waited_ms,
-                            .in_delay = l->grant_count == 0 && may_read_disk(p) &&
-                                        find_delay(p->r, l->path) != NULL,
+                            .in_delay = may_read_disk(p) && is_in_delay(p, e),
                             .holders = holders,
                             .waiters = waiters,
                             .waiter_count = count,
@@ -300,7 +298,6 @@ static void report_lock(struct lock_report *p, struct ranked_lock *e)
     LIST_EACH(at, &l->grants)
     holders[row.holder_count++] =
         holder_of(e, CONTAINER_OF(at, struct known_grant, by_lock));
-    if (count > 0) qsort(calls, count, sizeof *calls, by_age);
     for (size_t i = 0; i < count; i++) waiters[i] = waiter_of(p, calls[i], l->path);
     p->work += row.holder_count + count;
     p->query->lock(p->query->ctx, &row);
@@ -346,7 +343,7 @@ static void report_deadlocks(struct lock_report *p, const struct deadlock *all,
 struct lock_summary resolver_list_locks(struct resolver *r, const struct lock_query *query)
 {
     struct locks *all = r->locks;
-    struct lock_report p = { .r = r, .query = query };
+    struct lock_report p = { .r = r, .query = query, .delays = { .r = r } };
     struct lock_summary s = { .is_leader = r->started,
                               .is_complete = all->is_loaded && !all->has_overflowed,
                               .now_ms = r->started ? r->wall_ms : r->machine->clock.wall_ms,
@@ -356,7 +353,7 @@ struct lock_summary resolver_list_locks(struct resolver *r, const struct lock_qu
     s.may_see = monitors(query) ||
                 (query->path.len > 0 && viewer_sees_lock(r, query->viewer, query->path));
     s.count = p.count;
-    s.work = p.work;
+    s.work = p.work + p.delays.holders_visited;
     report_deadlocks(&p, all->possible, all->possible_count);
     report_deadlocks(&p, all->certain, all->certain_count);
     if (r->started) locks_trim(r);

@@ -97,6 +97,20 @@ def why_knows_configurations_own_locks_and_free_locks_with_waiters() -> None:
 
 
 @rule
+def locks_and_why_show_the_lock_delay_of_a_semaphore_and_a_partition() -> None:
+    lost = named("lost@w1:5", cluster.addresses[0])
+    lost.write("call", "semaphore.acquire", {"path": "/lost/pool", "limit": 2, "delay": 60000})
+    member = lost.write("call", "partitions.join", {"path": "/lost/parts", "count": 1})["value"]
+    lost.write("call", "partitions.acquire",
+               {"path": "/lost/parts", "member": member["token"], "partition": 0, "delay": 60000})
+    same(command("session", "end", str(lost.id)).returncode, 0, "session end")
+    for path in ("/lost/pool", "/lost/parts/0"):
+        for name in ("locks", "why"):
+            wait_for(lambda: "until the lock delay ends" in command(name, path).stdout,
+                     "%s %s shows the delay" % (name, path))
+
+
+@rule
 def a_cycle_of_plain_sessions_is_reported_and_nobody_is_failed() -> None:
     pair = [named("pair@w1:%d" % i, cluster.addresses[i]) for i in range(2)]
     for i, session in enumerate(pair):
