@@ -74,6 +74,31 @@ static void put_entry(struct buf *text, const msgpack_object *entry)
             "    this change and the node's earlier ones were discarded to save space\n");
 }
 
+/* A binary value is in `old_base64` or `new_base64`, like `data_base64` of `get`. */
+static void put_entry_json(struct buf *text, const msgpack_object *entry)
+{
+    const uint32_t count = entry->type == MSGPACK_OBJECT_MAP ? entry->via.map.size : 0;
+
+    buf_put_u8(text, '{');
+    for (uint32_t i = 0; i < count; i++) {
+        const msgpack_object_kv *field = &entry->via.map.ptr[i];
+        const struct bytes name = rpc_bytes(&field->key), value = rpc_bytes(&field->val);
+        const bool is_data =
+            bytes_equal(name, BYTES_LIT("old")) || bytes_equal(name, BYTES_LIT("new"));
+
+        if (i > 0) buf_put_u8(text, ',');
+        if (is_data && !utf8_is_text(value)) {
+            buf_printf(text, "\"%.*s_base64\":", PRINTED(name));
+            json_put_data(text, value);
+        } else {
+            json_put_string(text, name);
+            buf_put_u8(text, ':');
+            json_from_msgpack(text, &field->val);
+        }
+    }
+    buf_put_text(text, "}\n");
+}
+
 static bool list_entry(void *ctx, const msgpack_object *entry)
 {
     struct history_text *l = ctx;
@@ -81,7 +106,7 @@ static bool list_entry(void *ctx, const msgpack_object *entry)
     l->is_cut = l->left == 0;
     if (l->is_cut) return false;
     l->left--;
-    if (l->o->json) json_put_line(&l->text, entry);
+    if (l->o->json) put_entry_json(&l->text, entry);
     else put_entry(&l->text, entry);
     return true;
 }

@@ -10,6 +10,7 @@
 #include "cli/common/listing.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
+#include "core/base/utf8.h"
 
 enum { FLUSH_BYTES = 65536 };
 
@@ -94,6 +95,7 @@ static void put_json(struct printing *p, struct bytes name, uint64_t level,
     if (data != NULL) {
         buf_put_bytes_raw(&p->text, BYTES_LIT(",\"data\":"));
         json_from_msgpack(&p->text, data);
+        if (!utf8_is_text(rpc_bytes(data))) json_put_data_member(&p->text, rpc_bytes(data));
     }
     if (level < p->levels) buf_put_bytes_raw(&p->text, BYTES_LIT(",\"children\":["));
 }

@@ -15,6 +15,7 @@
 #include "cli/common/tokenize.h"
 #include "core/base/suggest.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 
 static const struct command conditions[] = {
     { TOPIC_NODES, "check", "PATH", "", "", FLAG_BIT(VERSION), 1, 1, false, NULL },
@@ -237,6 +238,31 @@ static int read_input(struct txn_ops *t)
 
 /* --- responses --- */
 
+static void put_result_json(struct buf *out, const msgpack_object *result)
+{
+    const struct bytes data = field_bytes(result, "data");
+
+    json_from_msgpack(out, result);
+    if (utf8_is_text(data)) return;
+    out->len--; /* reopens the object */
+    json_put_data_member(out, data);
+    buf_put_u8(out, '}');
+}
+
+static void put_json(struct buf *out, const msgpack_object *response)
+{
+    const char *separator = "";
+
+    buf_put_text(out, "{\"results\":[");
+    for (struct items each = field_items(response, "results"); items_next(&each);) {
+        buf_put_text(out, separator);
+        put_result_json(out, each.item);
+        separator = ",";
+    }
+    buf_printf(out, "],\"zxid\":%llu}\n",
+               (unsigned long long) field_uint(response, "zxid"));
+}
+
 /* Prints what a script needs: the created paths and the data that was read. */
 static void print_results(void *ctx, const msgpack_object *result)
 {
@@ -244,7 +270,7 @@ static void print_results(void *ctx, const msgpack_object *result)
     struct txn_ops *t = ctx;
 
     if (t->o->json) {
-        json_put_line(&t->text, result);
+        put_json(&t->text, result);
         return;
     }
     for (uint32_t i = 0; results != NULL && i < results->via.array.size; i++) {

@@ -6,6 +6,7 @@ compared node by node. A tree of several pages is edited before it is imported.
 import json
 import os
 import sys
+from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import cli, fails, prints  # noqa: E402
@@ -63,6 +64,27 @@ def all_operations_are_done_or_none() -> None:
     prints("job-0000000000\n", "ls", "/t")
     answer = json.loads(cli("-o", "json", "txn", "get /t")[1])
     same((answer["results"][0]["data"], answer["results"][0]["kind"]), ("1", "get"), "JSON")
+
+
+@rule
+def every_command_prints_binary_data_as_get_does() -> None:
+    def printed(*words: str) -> Any:
+        return json.loads(cli("-o", "json", *words)[1])
+
+    session.write("create", "/binary", b"\xfe")
+    session.write("set", "/binary", b"\xff\x00")
+    session.write("create", "/binary/text", b"t")
+    tree = printed("tree", "/binary", "--data")
+    read = printed("txn", "get /binary", "get /binary/text")
+    for node in (printed("get", "/binary"), tree, read["results"][0], export("/binary")[0]):
+        same(node.get("data_base64"), "/wA=", str(node))
+    for node in (tree["children"][0], read["results"][1]):
+        same((node["data"], "data_base64" in node), ("t", False), "text")
+    assert "data" in tree and "data" in read["results"][0], "a release only adds fields"
+    assert read["zxid"] > 0, read
+    change = printed("history", "/binary", "--limit", "1")
+    same([change.get(name) for name in ("kind", "old", "old_base64", "new", "new_base64")],
+         ["set", None, "/g==", None, "/wA="], "history")
 
 
 @rule
