@@ -123,6 +123,14 @@ bool lua_source_requires(struct bytes source, const char *name)
     return false;
 }
 
+void lua_source_list_requires(struct bytes source, size_t max, struct buf *names)
+{
+    struct lua_scanner s = { .source = source };
+
+    for (struct bytes name; max > 0 && next_required(&s, &name); max--)
+        buf_put_bytes(names, name);
+}
+
 /* --- ordering --- */
 
 struct lua_dependent {

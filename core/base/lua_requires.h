@@ -9,6 +9,8 @@
 /* Whether the word `require` is followed by the string literal `name`, with or without
  * parentheses. Text in comments and strings does not count. The source need not be valid Lua. */
 bool lua_source_requires(struct bytes source, const char *name);
+/* Appends the first `max` such names, each as buf_put_bytes(). */
+void lua_source_list_requires(struct bytes source, size_t max, struct buf *names);
 
 struct lua_module {
     struct bytes name, source;

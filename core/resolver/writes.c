@@ -4,6 +4,7 @@
 #include "core/resolver/deployment/deployment.h"
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/deployment/recipe_ownership.h"
+#include "core/resolver/deployment/require_cycle.h"
 #include "core/resolver/inside.h"
 #include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/sessions/session_fence.h"
@@ -376,6 +377,8 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
             continue;
         }
         if (reserved && code == 0) code = reserved_check(r, &w, fuel_first, &rules);
+        if (code == ERR_NO_RECIPE && require_cycle_explain(r, q, &w))
+            code = ERR_SCRIPT_FAILED;
         if (code == ERR_NOT_PERMITTED) (void) txn_allowed(r); /* what it takes */
         if (code != 0) {
             txn_refuse(r, a, code, buf_bytes(&r->out.message), i);

@@ -4,7 +4,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import begin, refusal, rule, run, same  # noqa: E402
+from tidelock import Refused, begin, refusal, rule, run, same  # noqa: E402
 
 RECIPE = b"return { f = function() end }"
 FILES_MAX = 1024
@@ -69,6 +69,46 @@ def the_longest_chain_and_a_cycle_are_ordered():
         same(c.call("recipe.plan", files)["changed"], names[::-1])
         cycle = [["x", requiring("y")], ["y", requiring("x")], ["z", b""]]
         same(c.call("recipe.plan", cycle)["changed"], ["z", "x", "y"])
+
+
+def store(c, **files):
+    """Returns the error of a deployment, or None."""
+    try:
+        c.call("multi", c.call("recipe.plan", list(files.items()))["ops"])
+    except Refused as error:
+        return error
+    return None
+
+
+@rule
+def a_cycle_is_named_also_if_it_passes_through_an_unchanged_recipe():
+    with cluster.root() as c:
+        error = store(c, hen=requiring("egg"), egg=requiring("hen"))
+        assert error.name == "script_failed" and "hen -> egg -> hen" in str(error), error
+        same(store(c, base=RECIPE, kept=requiring("base")), None)
+        error = store(c, base=requiring("new"), kept=requiring("base"), new=requiring("kept"))
+        assert "new -> kept -> base -> new" in str(error), error
+
+
+@rule
+def a_cycle_whose_require_never_runs_is_harmless_and_hides_no_missing_library():
+    never = b'if false then require "two" require "" require "a/../b" end '
+    with cluster.root() as c:
+        same(store(c, one=never + requiring("absent"), two=requiring("one")).name, "no_recipe")
+        same(store(c, one=never + RECIPE, two=requiring("one")), None)
+
+
+@rule
+def the_search_for_a_cycle_reveals_nothing_of_another_owners_recipes():
+    cluster.add_user("red", "own red /apps/red", "own red2 /apps/red")
+    cluster.add_user("blue", "own blue /apps/blue", "own secret /apps/blue")
+    with cluster.connect("blue") as c:
+        same(store(c, blue=requiring("secret"),
+                   secret=b'if false then require "red" end ' + RECIPE), None)
+    with cluster.connect("red") as c:
+        writes = [["create", "/tidelock/recipes/" + name, requiring(library)]
+                  for name, library in (("red", "red2"), ("red2", "blue"))]
+        same(refusal(c, "multi", writes), "no_recipe")
 
 
 run()

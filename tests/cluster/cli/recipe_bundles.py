@@ -71,6 +71,14 @@ def a_require_in_a_comment_does_not_count():
 
 
 @rule
+def a_cycle_is_reported_as_a_cycle():
+    folder = bundle(ring_a=recipe(1, 'require "ring_x"'), ring_x=recipe(1, 'require "ring_y"'),
+                    ring_y=recipe(1, 'require "ring_x"'))
+    for flags in ([], ["--untested"]):
+        fails(FAILED, "ring_x -> ring_y -> ring_x", "recipe", "put", folder, *flags)
+
+
+@rule
 def findings_are_reported_without_escapes():
     fails(FAILED, "; the recipe was not stored", "recipe", "put",
           bundle(undefined=recipe("nowhere")))
