@@ -176,10 +176,8 @@ static void wait_for_followers(void)
     const uint64_t until = clock_now_ms() + LEADER_MS_MAX;
 
     for (unsigned i = 0; i < state.nodes_count; i++) {
-        struct probe p;
-
         while (dev_node_is_alive(&state, &state.nodes[i]) && clock_now_ms() < until &&
-               (!dev_node_probe(&state, &state.nodes[i], &p) || p.leader == 0)) {
+               !dev_node_serves(&state, &state.nodes[i])) {
             usleep(LOOK_US);
         }
     }
@@ -203,12 +201,13 @@ static int wait_until_serving(const struct options *o, const struct dev_node *n)
                 return CLI_FAILED;
             }
             if (!dev_node_probe(&state, &state.nodes[i], &p)) continue;
-            if (n != NULL || probe_find_leader(&p, 1) == 0) return 0;
+            if (n != NULL) return 0;
+            if (probe_find_leader(&p, 1) == 0 && dev_node_serves(&state, &state.nodes[i])) return 0;
         }
         usleep(LOOK_US);
     }
     report_note(o->command, "%s within %d s",
-                n == NULL ? "no leader was elected" : "the server did not respond",
+                n == NULL ? "no leader began to serve" : "the server did not respond",
                 SERVE_MS_MAX / 1000);
     for (unsigned i = first; i < end; i++) print_log_tail(o, &state.nodes[i]);
     return n == NULL ? CLI_NO_QUORUM : CLI_UNREACHABLE;

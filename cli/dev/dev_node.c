@@ -10,11 +10,12 @@
 #include <unistd.h>
 
 #include "cli/common/clock.h"
+#include "cli/common/remote.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 
 enum { EXEC_LOOKS = 500, EXEC_LOOK_US = 2000 };
-enum { PROBE_MS = 1000, LOOK_US = 10000, PATH_ROOM = PATH_MAX + 32 };
+enum { PROBE_MS = 1000, SERVES_MS = 3000, LOOK_US = 10000, PATH_ROOM = PATH_MAX + 32 };
 
 static void data_path(const struct dev_state *s, const struct dev_node *n,
                       char path[PATH_ROOM])
@@ -118,6 +119,26 @@ bool dev_node_probe(const struct dev_state *s, const struct dev_node *n, struct 
     if (!dev_node_is_alive(s, n)) return false;
     dev_node_server(s, n, &server);
     return probe_ask(p, &server, PROBE_MS) == 0;
+}
+
+bool dev_node_serves(const struct dev_state *s, const struct dev_node *n)
+{
+    struct buf path = { 0 };
+    struct server server;
+    struct remote remote;
+
+    pack_cstr(&path, "/");
+    struct client_request request = { .method = METHOD_STAT,
+                                      .params = buf_bytes(&path),
+                                      .args_count = 1 };
+
+    dev_node_server(s, n, &server);
+    remote_open_one(&remote, &server, SERVES_MS);
+    const int code = remote_ask(&remote, &request, SERVES_MS, NULL, NULL);
+
+    remote_close(&remote);
+    buf_fini(&path);
+    return code == 0 || code == ERR_NOT_PERMITTED; /* without the socket, "/" may be closed to us */
 }
 
 /* --- starting --- */

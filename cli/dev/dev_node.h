@@ -25,6 +25,8 @@ bool dev_node_wait_gone(const struct dev_state *s, const struct dev_node *n,
 void dev_node_server(const struct dev_state *s, const struct dev_node *n, struct server *server);
 /* Asks it for its status; false when it is down or does not answer. */
 bool dev_node_probe(const struct dev_state *s, const struct dev_node *n, struct probe *p);
+/* Whether it answers a linearizable read, which takes a leader whose first entry is committed. */
+bool dev_node_serves(const struct dev_state *s, const struct dev_node *n);
 
 void dev_node_log_path(const struct dev_state *s, const struct dev_node *n,
                        char path[PATH_MAX + 32]);
