@@ -112,7 +112,10 @@ void authors_join(const struct authors *a, struct bytes blocks, uint64_t *throug
         if (offset == SIZE_MAX || b.covers.from > *through + 1 ||
             block_is_full(out, offset)) {
             joined = b;
-            if (b.covers.from <= *through) joined.covers.from = *through + 1;
+            if (b.covers.from <= *through) {
+                joined.covers.from = *through + 1;
+                joined.covers.from_ms = b.covers.through_ms; /* no gap may end too early */
+            }
             offset = block_begin(out);
         }
         join_records(&j, b.records, *through);

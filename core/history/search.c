@@ -123,6 +123,15 @@ static struct history_range gap_before(const struct scan *s, size_t index)
     return gap;
 }
 
+/* ACLs from this transaction on protect the record. An erasure below the search's path can reveal
+ * the name of a node that is long gone. */
+static uint64_t protected_from(const struct scan *s, const struct history_record *r)
+{
+    const bool is_erasure = r->kind == RECORD_ERASED || r->kind == RECORD_ERASED_TREE;
+
+    return is_erasure && r->path.len > s->q->path.len ? 0 : r->zxid;
+}
+
 /* A marker names a series. In the result, it lies within the path that was asked for. */
 static void add_record(struct scan *s, struct history_record *r)
 {
@@ -137,7 +146,7 @@ static void add_record(struct scan *s, struct history_record *r)
     }
     record_encode(&s->found, r);
     s->count++;
-    if (r->zxid < s->oldest) s->oldest = r->zxid;
+    if (protected_from(s, r) < s->oldest) s->oldest = protected_from(s, r);
 }
 
 static bool may_add(const struct scan *s, const struct history_range *covers)
@@ -201,6 +210,7 @@ static void find(struct scan *s)
 struct guard { /* the private ACLs that protect one result */
     struct history_record result;
     uint64_t hash; /* of its path */
+    uint64_t from_zxid;
     struct buf acl;
 };
 
@@ -212,7 +222,7 @@ struct guards {
 
 static void note_acl(struct guard *guard, const struct history_record *r)
 {
-    if (r->zxid < guard->result.zxid || bytes_equal(buf_bytes(&guard->acl), r->acl) ||
+    if (r->zxid < guard->from_zxid || bytes_equal(buf_bytes(&guard->acl), r->acl) ||
         !acl_is_private(r->acl))
         return;
     const struct bytes acl = guard->acl.len == 0 ? r->acl : acl_of_nobody;
@@ -269,7 +279,9 @@ static void protect(struct scan *s, struct buf *out)
     for (struct reader all = reader_of(buf_bytes(&s->found)); record_peek(&all, &r);) {
         if (record_decode_rest(&r))
             g->at[g->count++] =
-                (struct guard){ .result = r, .hash = hash_keyed(r.path, s->journal->seed) };
+                (struct guard){ .result = r,
+                                .hash = hash_keyed(r.path, s->journal->seed),
+                                .from_zxid = protected_from(s, &r) };
     }
     for (size_t i = 0; i < s->parts_count; i++) collect_acls(s, &s->parts[i], g);
     for (struct guard *guard = g->at; guard < g->at + g->count; guard++) {

@@ -221,6 +221,10 @@ def a_deleted_private_node_and_the_names_below_it_stay_private():
     same([(e["kind"], e["client"]) for e in history("/app/private")][0], ("delete", "127.0.0.1"))
     status, text = cluster.cli("revert", "/app/private", "--at", str(zxid))
     assert status != 0 and "ZooKeeper ACL" in text, text
+    with cluster.root() as root, cluster.connect("web") as c:
+        root.call("history.erase", "/app/private/child")
+        same([e["kind"] for e in root.call("history", "/app/private/child")["changes"]], ["erased"])
+        assert "/app/private" not in repr(c.call("history", "/app", recursive=True))
 
 
 @rule
