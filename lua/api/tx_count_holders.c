@@ -34,6 +34,7 @@ static void count_child(lua_State *L, struct tx_run *run, struct bytes directory
     path_join(&run->other, directory, buf_bytes(&run->name));
     tx_charge_read(L, run, TX_NAME_FUEL + TX_READ_FUEL);
     tx_charge_path(L, run->other.len);
+    run->out->has_read_data = true;
     if (!tx_read(run->tx, buf_bytes(&run->other), &n) || n.data.ptr == NULL) {
         counts->lost++;
         return;

@@ -26,6 +26,7 @@ static size_t push_node(lua_State *L, struct tx_run *run, struct bytes path)
     tx_charge_read(L, run, TX_NAME_FUEL + TX_READ_FUEL);
     path_join(&run->other, path, buf_bytes(&run->name));
     tx_charge_path(L, run->other.len);
+    run->out->has_read_data = true;
     (void) tx_read(run->tx, buf_bytes(&run->other), &n);
     lua_createtable(L, 0, 3);
     text_push(L, buf_bytes(&run->name));

@@ -34,6 +34,12 @@ static bool read_node(lua_State *L, struct node *n)
     return tx_read(run->tx, path, n);
 }
 
+static bool read_data(lua_State *L, struct node *n)
+{
+    tx_run_of(L)->out->has_read_data = true;
+    return read_node(L, n);
+}
+
 int tx_object_exists(lua_State *L)
 {
     struct node n;
@@ -54,7 +60,7 @@ int tx_object_get(lua_State *L)
 {
     struct node n;
 
-    if (read_node(L, &n) && n.data.ptr != NULL) {
+    if (read_data(L, &n) && n.data.ptr != NULL) {
         text_push(L, n.data);
     } else {
         lua_pushnil(L);
@@ -108,7 +114,7 @@ int tx_object_stat(lua_State *L)
     struct stat_view stat;
     struct node n;
 
-    if (!read_node(L, &n)) {
+    if (!read_data(L, &n)) {
         lua_pushnil(L);
         return 1;
     }
@@ -200,6 +206,7 @@ static int each_next(lua_State *L)
     text_push(L, buf_bytes(&run->name));
     path_join(&run->other, path, buf_bytes(&run->name));
     tx_note_node(L, run, buf_bytes(&run->other));
+    run->out->has_read_data = true;
     if (!tx_read(run->tx, buf_bytes(&run->other), &n) || n.data.ptr == NULL) return 1;
     text_push(L, n.data);
     return 2;

@@ -540,6 +540,7 @@ static void end_inside(lua_State *L, struct host_frame *f, struct tx_run *run)
 {
     struct script_result *out = &f->out;
 
+    run->out->has_read_data |= out->has_read_data;
     if (out->outcome == SCRIPT_ERROR) {
         if (out->value.len > 0)
             value_push(L, buf_bytes(&out->value));

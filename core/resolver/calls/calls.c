@@ -96,6 +96,7 @@ static int call_wait(struct resolver *r, struct parked_call *c, bool has_cancel)
         if (c->asker.began == 0) c->asker.began = r->zxid;
         if (!c->waits) call_register(r, c);
         watches_set(r, c, paths_of_run(r), r->out.until_gone);
+        c->has_read_data = r->out.has_read_data;
         c->again_ms = ms_from_now(r, r->out.within_ms);
         call_due_changed(r, c);
         wake_by_others(r);

@@ -49,6 +49,7 @@ struct parked_call {
     bool woken;
     bool wants_grant; /* its function declares one, and has not returned yet */
     bool has_guards;
+    bool has_read_data;     /* in its last run, so a write may end its wait */
     bool has_few_paths;     /* valid while it has watches */
     bool has_record;        /* call_records.h */
     bool knows_queues;      /* `queue_notes` is complete: queue_entries.h */

@@ -48,13 +48,11 @@ static bool read_node(struct graph *g, struct bytes path, struct node *n)
 
 /* --- calls and their pins --- */
 
-static void add_pin(struct graph *g, struct bytes path, uint64_t weight)
+static void add_pin(struct graph *g, struct pinned p)
 {
-    const struct pinned p = {
-        .offset = g->text.len, .path.len = path.len, .by = g->call_count, .weight = weight
-    };
-
-    buf_put_bytes_raw(&g->text, path);
+    p.offset = g->text.len;
+    p.by = g->call_count;
+    buf_put_bytes_raw(&g->text, p.path);
     buf_put(&g->pin_room, &p, sizeof p);
 }
 
@@ -83,7 +81,7 @@ static bool pin_grants(struct graph *g, struct parked_call *c, const struct requ
                 return false;
             }
             if (n.owner != c->asker.session || n.life == NODE_LEASED) return false;
-            add_pin(g, w.path, number_in(n.data));
+            add_pin(g, (struct pinned){ .path = w.path, .weight = number_in(n.data) });
         }
     }
     return is_marked;
@@ -107,7 +105,7 @@ static void pin_places(struct graph *g, const struct parked_call *c,
 
         buf_put_bytes_raw(&place, note.data);
         if (read_node(g, buf_bytes(&place), &note) && note.owner == c->asker.session)
-            add_pin(g, buf_bytes(&place), 0);
+            add_pin(g, (struct pinned){ .path = buf_bytes(&place), .is_place = true });
         buf_fini(&place);
     }
     buf_fini(&locks);
@@ -271,13 +269,25 @@ static bool add_conflicts(struct graph *g, struct blocked *b, const struct reque
     return is_known;
 }
 
-/* Returns the number of paths. */
-static uint64_t add_nodes(struct graph *g, struct bytes paths, uint64_t weight)
+static bool is_own_place(const struct graph *g, const struct blocked *b, struct bytes path)
+{
+    const size_t at = first_pin_from(g, path);
+
+    return at < g->pin_count && g->pins[at].is_place && g->calls + g->pins[at].by == b &&
+           bytes_equal(g->pins[at].path, path);
+}
+
+/* Returns the number of paths. A call that waits for its own place expects another to admit it. */
+static uint64_t add_nodes(struct graph *g, const struct blocked *b, struct bytes paths,
+                          uint64_t weight)
 {
     uint64_t count = 0;
 
-    for (struct reader each = reader_of(paths); reader_left(&each) > 0; count++)
-        add_node(g, read_bytes(&each, SIZE_MAX), weight);
+    for (struct reader each = reader_of(paths); reader_left(&each) > 0; count++) {
+        const struct bytes path = read_bytes(&each, SIZE_MAX);
+
+        if (!is_own_place(g, b, path)) add_node(g, path, weight);
+    }
     return count;
 }
 
@@ -290,15 +300,14 @@ static void add_edges(struct graph *g, struct blocked *b)
 
     watches_list(b->call, &watched);
     if (b->call->until_gone.len > 0) {
-        (void) add_nodes(g, buf_bytes(&b->call->until_gone), b->need);
+        (void) add_nodes(g, b, buf_bytes(&b->call->until_gone), b->need);
     } else if (watched.len > 0 && request_calls(&q, "semaphore", "acquire")) {
         struct reader first = reader_of(buf_bytes(&watched));
 
         add_node(g, read_bytes(&first, SIZE_MAX),
                  b->need); /* the place ahead, if it has one */
-    } else if (watched.len > 0 && !is_known) {
-        b->need =
-            add_nodes(g, buf_bytes(&watched), 1); /* a change of any one wakes the call */
+    } else if (watched.len > 0 && !is_known && !b->call->has_read_data) {
+        b->need = add_nodes(g, b, buf_bytes(&watched), 1); /* any one wakes the call */
     }
     buf_fini(&watched);
 }

@@ -19,6 +19,7 @@ struct pinned {
     struct bytes path;
     size_t by;       /* the index of the blocked call */
     uint64_t weight; /* of a semaphore's holder */
+    bool is_place;   /* in a queue */
 };
 
 /* A node. Several calls can pin one reentrant grant, and their pins are adjacent. */

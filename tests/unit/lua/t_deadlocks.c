@@ -29,7 +29,8 @@ enum limit {
 }; /* CANCEL: a limit that only the client knows */
 
 static const char SOURCE[] =
-    "local m = { about = { acquire = { grant = {} }, either = { grant = {} } } }\n"
+    "local m = { about = { acquire = { grant = {} }, either = { grant = {} },\n"
+    "  mailbox = { grant = {} }, gate = { grant = {} } } }\n"
     "function m.acquire(tx, a)\n"
     "  local mine, wait = tx:take_turn(a.path, a.path .. '/owner')\n"
     "  return mine and tx:grant(a.path .. '/owner') or wait end\n"
@@ -37,6 +38,12 @@ static const char SOURCE[] =
     "  local x, y = a.path .. '/x', a.path .. '/y'\n"
     "  if tx:exists(x) and tx:exists(y) then return tx:wait(x, y) end\n"
     "  return tx:grant(tx:exists(x) and y or x) end\n"
+    "function m.mailbox(tx, a)\n"
+    "  if tx:get('/own/0/owner') ~= 'go' then return tx:wait('/own/0/owner') end\n"
+    "  return tx:grant(a.path) end\n"
+    "function m.gate(tx, a)\n"
+    "  if tx:exists('/open') then return tx:grant(a.path) end\n"
+    "  return tx:wait_gone(tx:enter('/gate')) end\n"
     "return m";
 
 struct block {
@@ -382,11 +389,63 @@ static void a_cycle_that_a_time_limit_ends_fails_nobody(void)
     check_programs(true);
 }
 
+/* The first thread holds /own/0, and calls `function` within that block. */
+static uint64_t wait_in_a_block(const char *function)
+{
+    struct thread *t = threads;
+
+    begin();
+    *t = (struct thread){ .blocks = { { .kind = OWN } }, .lost_ms = UINT64_MAX };
+    OK(step(t, true));
+    rig_settle(&g);
+    OK(step(t, true));
+    put_args(t, &(struct block){ .kind = EITHER });
+    t->call = call_of(t, bytes_str(function), buf_bytes(&t->args));
+    put_guards(t, true);
+    t->tag = rig_submit(&g, &t->call);
+    for (int ms = 0; ms < QUIET_MS; ms += TICK_MS) {
+        (void) resolver_renew(g.resolver, t->call.session, g.now.now_ms);
+        rig_pass(&g, TICK_MS);
+        rig_settle(&g);
+    }
+    IS(rig_answer(&g, t->tag)->code, WAITING);
+    return t->tag;
+}
+
+static void expect_grant(uint64_t tag)
+{
+    rig_settle(&g);
+    IS(rig_answer(&g, tag)->code, 0);
+    buf_fini(&threads->grants[0]);
+    buf_fini(&threads->args);
+    buf_fini(&threads->wants);
+    rig_fini(&g);
+}
+
+static void a_call_may_wait_for_a_write_to_its_own_grant(void)
+{
+    const uint64_t tag = wait_in_a_block("my.mailbox");
+
+    rig_set(&g, (struct rig_id){ 0 }, "/own/0/owner", "go");
+    expect_grant(tag);
+}
+
+static void a_call_may_wait_for_the_deletion_of_its_own_place(void)
+{
+    const uint64_t tag = wait_in_a_block("my.gate");
+
+    rig_create(&g, (struct rig_id){ 0 }, "/open", 0);
+    rig_delete(&g, (struct rig_id){ 0 }, "/gate/queue/0000000000");
+    expect_grant(tag);
+}
+
 int main(void)
 {
     host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
     TEST(exactly_the_calls_that_would_wait_forever_are_failed_or_reported);
     TEST(a_cycle_that_a_time_limit_ends_fails_nobody);
+    TEST(a_call_may_wait_for_a_write_to_its_own_grant);
+    TEST(a_call_may_wait_for_the_deletion_of_its_own_place);
     host_free(host);
     return tap_done();
 }
