@@ -18,6 +18,7 @@ type scopedTask struct {
 	excused   bool        // Close no longer waits: the task has called it, or has taken too long
 	inLoop    bool        // the task of a leader loop, which any goroutine may stop by resigning
 	overtaken bool        // other code has released the grant
+	failed    bool        // it has returned an error or panicked, so its goroutines can no longer write
 }
 
 // contains reports whether the current call belongs to the task: by its context's scope, or by its
@@ -49,7 +50,8 @@ func goroutineName() string {
 
 // Do runs task and then releases the grant, even if task panics. The task's context is cancelled
 // when ctx is done, the grant ends or the client is closed. The client's writes that get this context,
-// or one derived from it, carry the grant's guard: see [Unguarded].
+// or one derived from it, carry the grant's guard: see [Unguarded]. If task fails or panics, later writes
+// with such a context fail with [ErrGuardFailed], even if the context ignores the cancellation.
 //
 // Do returns the task's error if the grant was held throughout. Otherwise its error matches
 // [ErrLockLost], the cause of the loss and the task's error. If the grant was already lost or
@@ -81,8 +83,23 @@ func (g *Grant) do(ctx context.Context, task func(context.Context, *Grant) error
 		g.startRelease(g.kind.release)
 		return g.lost(cause)
 	}
-	defer func() { err = b.leave(ctx, err) }()
-	return task(taskCtx, g)
+	returned := false
+	defer func() {
+		if err != nil || !returned {
+			b.fail()
+		}
+		err = b.leave(ctx, err)
+	}()
+	err = task(taskCtx, g)
+	returned = true
+	return err
+}
+
+// fail must precede the end of the grant, which would otherwise free the task's goroutines.
+func (b *scopedTask) fail() {
+	b.client.mu.Lock()
+	defer b.client.mu.Unlock()
+	b.failed = true
 }
 
 func (b *scopedTask) enter() (entered, inUse bool) {

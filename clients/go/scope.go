@@ -9,7 +9,7 @@ type scope struct {
 	parent *scope      // may belong to another client
 	task   *scopedTask // nil for a grant's own context
 	guard  *Grant      // changes with an upgrade or a downgrade
-	lifted bool        // the holder has ended the grant or the task, so only a loss still fails a write
+	lifted bool        // the holder has ended the grant or the task, so only a loss or a failure still fails a write
 }
 
 type scopeKey struct{}
@@ -71,6 +71,10 @@ func (c *Client) enclosingGrants(ctx context.Context, innermost *scope) (enclosi
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for s := innermost; s != nil; s = s.parent {
+		if s.client == c && c.closed == nil && s.task != nil && s.task.failed && (s.guard == nil || s.guard.err == nil) {
+			return nil, newError("guard_failed", "this call has the context of a task that has failed under the grant %s: "+
+				"use another context, or pass Unguarded()", s.task.grant.Path)
+		}
 		if s.client != c || s.guard == nil {
 			continue
 		}

@@ -40,6 +40,28 @@ func TestEveryKindOfWriteFailsUnderALostGrant(t *testing.T) {
 	must(c.Set(lost, at, nil, tidelock.Unguarded()))
 }
 
+func TestTheContextOfAFailedTaskCannotWrite(t *testing.T) {
+	ctx, c, path := begin(t)
+	count := c.Counter(path + "-n")
+	contextAfter := func(end func() error) (task context.Context) {
+		defer func() { _ = recover() }()
+		_ = c.Mutex(path).Do(ctx, func(ctx context.Context, _ *tidelock.Grant) error {
+			task = ctx
+			return end()
+		})
+		return task
+	}
+	for _, end := range []func() error{func() error { return errors.New("declined") }, func() error { panic("declined") }} {
+		task := contextAfter(end)
+		expectText(t, errorOf(count.Add(task, 1)), tidelock.ErrGuardFailed, "has failed")
+		expect(t, errorOf(count.Add(valuesOf{task}, 1)), tidelock.ErrGuardFailed)
+		must(count.Add(ctx, 1))
+	}
+	task := contextAfter(func() error { return nil })
+	expect(t, errorOf(count.Add(task, 1)), context.Canceled)
+	must(count.Add(valuesOf{task}, 1))
+}
+
 func TestAConvertedLockGuardsTheTaskInPlaceOfTheOldOne(t *testing.T) {
 	ctx, c, path := begin(t)
 	mutex, count := c.RWMutex(path), c.Counter(path+"-n")

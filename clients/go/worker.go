@@ -129,6 +129,7 @@ func (w *worker) attempt(ctx context.Context, claim *Claim) error {
 	if failure == nil || !claim.Held() {
 		return failure
 	}
+	scopeOf(ctx).task.fail() // after a retry, Claim.Do does not see the failure
 	c, delay := w.queue.client, w.delayAfter(claim.Attempts)
 	c.mu.Lock()
 	c.logRetry(Logger.Warn, "queue.work", w.queue.path, failure, delay)

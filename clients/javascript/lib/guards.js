@@ -28,13 +28,15 @@ function retireFence () {
   stopCounting()
 }
 
-/** The fence of a lost grant stays effective for as long as a task of its block can reach it. */
+/** The fence of a lost grant or a failed block stays effective for as long as a task of its block can reach it. */
 const lostFences = new FinalizationRegistry(retireFence)
 
 /** Makes a grant guard the writes of one block. */
 class Fence {
-  /** Whether the block has ended, or has released its grant. Only a loss still fails the writes. */
+  /** Whether the block has ended, or has released its grant. Only a loss or a failure still fails the writes. */
   isLifted = false
+  /** Whether the block's code has thrown. Its other tasks, as in `Promise.all`, may still be running. */
+  hasFailed = false
   /** See awaiting.js. */
   pending = 0
   deferred = null
@@ -55,7 +57,11 @@ class Fence {
   run (work) {
     const block = async () => {
       try {
-        return await storage.run([...fences().filter(fence => !fence.isLifted || fence.grant.loss), this], work)
+        const outer = fences().filter(fence => !fence.isLifted || fence.hasFailed || fence.grant.loss)
+        return await storage.run([...outer, this], work)
+      } catch (error) {
+        this.hasFailed = true
+        throw error
       } finally {
         this.isLifted = true
       }
@@ -65,7 +71,7 @@ class Fence {
 
   /** The release has shown whether the grant was lost. A closed client fails its writes by itself. */
   settle () {
-    if (this.grant.loss && this.grant.loss.code !== 'closed') lostFences.register(this, undefined)
+    if ((this.hasFailed || this.grant.loss) && this.grant.loss?.code !== 'closed') lostFences.register(this, undefined)
     else retireFence()
   }
 }
@@ -81,12 +87,21 @@ function lift (grant) {
   for (const fence of fences()) fence.isLifted ||= fence.grant === grant
 }
 
+/** The code of the caller's block has failed, although the block will not see the error. */
+function failBlock () {
+  fences().at(-1).hasFailed = true
+}
+
 /** Returns the client's grants that guard the caller's writes, or throws if one of them has ended. */
 function enclosingGrants (core) {
   const grants = []
-  for (const { grant, isLifted } of core.isClosed ? NONE : fences()) {
+  for (const { grant, isLifted, hasFailed } of core.isClosed ? NONE : fences()) {
     if (grant.client[getCore]() !== core) continue
     const { loss } = grant
+    if (hasFailed && !loss) {
+      throw createError('guard_failed', `this code was started under the lock or other grant ${grant.path}, by a block that ` +
+        'has failed: start it outside the block, or pass { guard: UNGUARDED }')
+    }
     if (loss || !(isLifted || grant.held)) {
       const how = loss ? `lost (${loss.message})` : 'released outside its block, or with a transaction'
       throw createError('guard_failed', `this code runs under the lock or other grant ${grant.path}, which was ${how}: ` +
@@ -165,5 +180,6 @@ function guardsOf (core, options, isOwn) {
 }
 
 module.exports = {
-  Fence, UNGUARDED, defer, enclosingGrants, enclosingHoldings, guardsOf, lift, outsideBlocks, sendDeferred, whileBlocked
+  Fence, UNGUARDED, defer, enclosingGrants, enclosingHoldings, failBlock, guardsOf, lift, outsideBlocks, sendDeferred,
+  whileBlocked
 }

@@ -109,6 +109,76 @@ async def test_the_code_after_a_lost_leader_loop_is_not_guarded(client, server, 
     await client.create(path)
 
 
+@pytest.mark.parametrize("error", [ValueError, asyncio.CancelledError])
+@pytest.mark.parametrize("kind", ["lock", "mutex"])
+@in_loop
+async def test_a_failed_block_fences_its_tasks_and_frees_its_caller(client, server, path, kind,
+                                                                    error):
+    async def late():
+        await ended.wait()
+        await client.create(path)
+
+    ended = asyncio.Event()
+    with pytest.raises(error):
+        async with getattr(client, kind)(path + "-lock"):
+            sibling = asyncio.ensure_future(late())
+            raise error
+    ended.set()
+    with pytest.raises(tidelock.GuardFailed, match="has failed with " + error.__name__):
+        await sibling
+    await asyncio.ensure_future(client.create(path))
+
+
+@in_loop
+async def test_leaving_a_generator_early_is_no_failure_of_its_block(client, server, path):
+    async def rows():
+        async with client.lock(path + "-lock"):
+            yield
+
+    generator = rows()
+    async for _ in generator:
+        break
+    await asyncio.ensure_future(generator.aclose())  # as the event loop does
+    await asyncio.ensure_future(client.create(path))
+
+
+def test_a_generator_that_another_thread_closes_frees_its_consumer(client, other, path):
+    def rows():
+        with client.lock(path + "-lock") as lock:
+            yield lock
+
+    generator = rows()
+    lose(other, next(generator))
+    task = contextvars.copy_context()
+    with pytest.raises(tidelock.GuardFailed):
+        client.create(path)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pool.submit(generator.close).result()
+    for _ in range(2):
+        with pytest.raises(tidelock.GuardFailed):
+            task.run(client.counter(path).add)
+        client.counter(path).add()
+
+
+def test_a_lost_term_cancels_every_call_except_an_unguarded_write(client, other, path):
+    cleanup, lock = {"guard": tidelock.UNGUARDED}, client.lock(path + "-lock")
+    for term in client.terms(path + "-term"):
+        with term:  # it hides exceptions after the loss
+            contextvars.Context().run(other.delete, term.path)
+            with pytest.raises(tidelock.Cancelled):
+                other.queue(path + "-idle").take()
+            client.create(path, **cleanup)
+            client.start_write("set", path, "", **cleanup).result()
+            client.commit([["set", path, ""]], release=lock, **cleanup)
+            with pytest.raises(tidelock.Cancelled), tidelock.CancelScope() as own:
+                own.cancel()
+                client.set(path, "", **cleanup)
+            client.set(path, "finished", **cleanup)
+        break
+    node = client.get(path)
+    assert (node.data, node.version) == (b"finished", 3)
+
+
 @in_loop
 async def test_a_task_of_a_block_can_wait_for_the_same_lock(client, server, path):
     async def second():

@@ -103,7 +103,9 @@ class BaseClient:
         try:
             nodes = [*own, *(node for node in self._guard(guard) if node not in own)]
             args = self._prefix.arguments("multi", (operations,), {})
-            return ops.write_request("multi", args, {}, nodes, timeout), None
+            write = ops.write_request("multi", args, {}, nodes, timeout)
+            write.is_unguarded = guard is _guards.UNGUARDED
+            return write, None
         except Error as error:
             return ops.write_request("multi", ([],), {}, own, None), error
 

@@ -47,6 +47,7 @@ Guard = Union[OneGuard, Sequence[OneGuard], GuardMode]
 """A grant, a ``(path, token)`` pair, a list of these, or `UNGUARDED`."""
 Nodes = Sequence[Tuple[str, int]]  # guards as they are sent
 BARE: Nodes = []  # recognized by identity: the application has given no guard, and no opt-out
+OPTED_OUT: Nodes = []  # recognized likewise
 
 
 class Fence:
@@ -57,9 +58,11 @@ class Fence:
         self.grant = grant  # None while an acquisition is pending
         if grant:
             grant._hold.is_loose = False
-        self.exempt: object = None  # a task from whose context `remove` could not take the fence
-        self.is_lifted = False  # only a loss still fails the writes
-        _fences.set((*(f for f in _fences.get() if not f.is_lifted or f.loss()), self))
+        self.is_lifted = False  # only a loss or a failure still fails the writes
+        self.is_removed = False
+        self.failure = ""  # the class of the exception that has ended the block
+        self._token: Optional[contextvars.Token[None]] = _origin.set(None)
+        _fences.set((*(f for f in _fences.get() if not f.is_lifted or f.failure or f.loss()), self))
 
     def hold(self) -> Optional[Hold]:
         hold = self.grant._hold if self.grant else None
@@ -71,14 +74,40 @@ class Fence:
         hold = self.hold()
         return hold.loss() if hold else None
 
-    def remove(self) -> None:
-        """Frees the caller. The tasks that it has started keep failing if the grant was lost."""
-        self.is_lifted = True
+    def fail(self, error: Optional[BaseException]) -> None:
+        if error is not None and not isinstance(error, GeneratorExit):  # that is only a `break`
+            self.failure = type(error).__name__
+
+    def remove(self, error: Optional[BaseException] = None) -> None:
+        """Frees the caller. The tasks that it has started keep failing after a loss or an error."""
+        self.fail(error)
+        self.is_lifted = self.is_removed = True
+        if not self.leave_origin():
+            self._leave()
+
+    def leave_origin(self) -> bool:
+        """Frees the caller if it has the very context in which the block began, and not a copy.
+
+        `remove` cannot reach that context if another thread or task closes a generator.
+        """
+        token = self._token
+        if not token or not self.is_removed:
+            return False
+        try:
+            _origin.reset(token)
+        except (ValueError, RuntimeError):  # another context, which may just have used the token
+            return False
+        self._token = None
+        self._leave()
+        return True
+
+    def _leave(self) -> None:
         _fences.set(tuple(fence for fence in _fences.get() if fence is not self))
 
 
 _fences: contextvars.ContextVar[Tuple[Fence, ...]] = contextvars.ContextVar(
     "tidelock_fences", default=())
+_origin: contextvars.ContextVar[None] = contextvars.ContextVar("tidelock_origin")  # for its tokens
 
 
 def is_in_block() -> bool:
@@ -96,10 +125,17 @@ def lift(hold: Hold) -> None:
             fence.is_lifted = True
 
 
-def remove_fences(grant: BaseGrant) -> None:
+def fail(grant: object, error: BaseException) -> None:
+    """The code of the caller's block has failed, although the block will not see the exception."""
     for fence in _fences.get():
         if fence.grant is grant:
-            fence.remove()
+            fence.fail(error)
+
+
+def remove_fences(grant: BaseGrant, error: Optional[BaseException]) -> None:
+    for fence in _fences.get():
+        if fence.grant is grant:
+            fence.remove(error)
 
 
 def enclosing(client: object) -> List[Hold]:
@@ -109,12 +145,12 @@ def enclosing(client: object) -> List[Hold]:
         grant, hold = fence.grant, fence.hold()
         if not grant or not hold or grant.client is not client or grant._driver.forked:
             continue
-        if fence.exempt and fence.exempt is _current_task():
-            continue
+        is_lifted = fence.is_lifted  # read first, because another thread sets it after `failure`
         loss = hold.loss()
-        if loss or hold.ended and not fence.is_lifted:
-            raise _fenced(hold, loss)
-        if not fence.is_lifted:
+        if loss or fence.failure or hold.ended and not is_lifted:
+            if not fence.leave_origin():
+                raise _fenced(hold, loss, fence.failure)
+        elif not is_lifted:
             holds.append(hold)
     return holds
 
@@ -154,9 +190,14 @@ def _current_task() -> object:
         return None
 
 
-def _fenced(hold: Hold, loss: Optional[Error]) -> Error:
+def _fenced(hold: Hold, loss: Optional[Error], failure: str) -> Error:
     if hold.session.engine.closing:
         return make_error("closed", "this client was closed")
+    if failure and not loss:
+        return make_error("guard_failed", (
+            f"this code was started under the lock or other grant {hold.shown_path}, by a block "
+            f"that has failed with {failure}: start it outside the block, or pass "
+            "guard=tidelock.UNGUARDED"))
     error = make_error("guard_failed", (
         f"this code runs under the lock or other grant {hold.shown_path}, which was "
         f"{f'lost ({loss})' if loss else 'released by a commit, or by another thread or task'}: "
@@ -168,7 +209,7 @@ def _fenced(hold: Hold, loss: Optional[Error]) -> Error:
 def resolve(client: object, prefix: Prefix, guard: Guard) -> Nodes:
     """Returns all nodes that guard a write of the caller."""
     if guard is UNGUARDED:
-        return ()
+        return OPTED_OUT
     if not _fences.get():
         return BARE if guard is IMPLICIT else _explicit(prefix, guard)
     nodes: Dict[Tuple[str, int], None] = {}

@@ -51,7 +51,6 @@ class Candidate:
             yield
         finally:
             fence.remove()
-            fence.exempt = owner  # after a `break`, another task ends an async generator
             if not self.driver.forked:
                 self.driver.post(grants.release, hold, hold.release_call())
                 self.driver.post(grants.block_ended, block)

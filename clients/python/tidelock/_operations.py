@@ -15,7 +15,7 @@ from ._core.grants import Hold
 from ._core.prefix import PATH
 from ._core.request import Batch, Control, Request, Write, cleanup_call
 from ._core.timers import clock
-from ._guards import BARE, Nodes, is_in_block, lift
+from ._guards import BARE, OPTED_OUT, Nodes, is_in_block, lift
 from .errors import Error, copy_error, make_error, name_subject
 from .values import Data, DeadLetter, Leader, Member, Node, Version
 
@@ -93,6 +93,7 @@ def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], gua
         options["guard"] = guard
     request = Write(method, args, options, wait)
     request.deadline, request.is_bare = deadline(timeout), guard is BARE
+    request.is_unguarded = guard is OPTED_OUT
     if method == "call" and len(args) == 2 and isinstance(args[0], str):
         request.function, request.may_wait = args[0], True
         describe_call(request, args[0], args[1] if isinstance(args[1], dict) else {})

@@ -26,7 +26,7 @@ from ._fork import Inheritable
 from ._log import log_later
 from ._operations import Operation
 from ._sockets import as_rejection, open_socket, survey, would_block
-from .cancel import active_scopes
+from .cancel import scopes_of
 from .errors import Error, make_error
 
 T = TypeVar("T")
@@ -147,7 +147,7 @@ class ThreadDriver(Inheritable):
     def perform(self, request: Request, command: Callable[..., object], *args: Any) -> Any:
         """Posts a command that finishes the request, and returns the request's result."""
         finished = self.latch(request)
-        scopes = () if request.uncancellable else active_scopes.get()
+        scopes = () if request.uncancellable else scopes_of(request.is_unguarded)
         if scopes:
             withdraw = functools.partial(self.post, self.engine.withdraw_unfinished, request)
             for scope in scopes:

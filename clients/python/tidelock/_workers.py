@@ -78,6 +78,7 @@ class _Worker:
 
     def retry(self, claim: BaseClaim, error: Exception) -> Operation[None]:
         """Ends a failed attempt, unless the claim has already ended."""
+        _guards.fail(claim, error)
         if not claim.held:
             return
         delay = min(self.retry_delay * 2.0 ** min(max(claim.attempts, 1) - 1, 64),

@@ -122,7 +122,7 @@ class AsyncGrant(BaseGrant):
     async def _leave(self, error: Optional[BaseException]) -> Optional[Error]:
         """Ends a block. Returns the `LockLost` that takes the place of the block's outcome."""
         block, fence = self._blocks.pop()
-        fence.remove()
+        fence.remove(error)
         is_interrupted = block.end() and isinstance(error, asyncio.CancelledError)
         try:
             if self._is_nested(block):
@@ -275,7 +275,7 @@ class AsyncLoopTerm(AsyncTerm):
     async def __aexit__(self, kind: object,  # type: ignore[override]
                         error: Optional[BaseException], trace: object) -> bool:
         if len(self._blocks) == 1:  # the rest of the loop's body is for cleanup
-            remove_fences(self)
+            remove_fences(self, error)
         return self._ends_term(await self._leave(error) or error)
 
 

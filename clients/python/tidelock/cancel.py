@@ -21,6 +21,8 @@ class CancelScope:
     `Client.close` still complete. Several threads can enter the same scope.
     """
 
+    _spares_unguarded = False  # the scope of a term lets the cleanup after its loss through
+
     def __init__(self) -> None:
         self._cancelled = False
         self._waiters: Set[Callable[[], None]] = set()
@@ -44,9 +46,15 @@ class CancelScope:
         active_scopes.set(active_scopes.get()[:-1])
 
 
-def wait_slices(until: float) -> Iterator[float]:
-    """Divides a wait into durations, and raises `Cancelled` between them if a scope requires it."""
+def scopes_of(is_unguarded: bool) -> Tuple[CancelScope, ...]:
+    """Returns the scopes that can cancel a call."""
     scopes = active_scopes.get()
+    return tuple(s for s in scopes if not s._spares_unguarded) if is_unguarded else scopes
+
+
+def wait_slices(until: float, is_unguarded: bool = False) -> Iterator[float]:
+    """Divides a wait into durations, and raises `Cancelled` between them if a scope requires it."""
+    scopes = scopes_of(is_unguarded)
     while True:
         if any(scope.cancelled for scope in scopes):
             raise make_error("cancelled", "the call was cancelled")

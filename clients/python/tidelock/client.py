@@ -488,7 +488,7 @@ class Pending:
         request = self._request
         if not request.finished:
             self._driver.require_owner()
-            slices = wait_slices(ops.deadline(timeout) or math.inf)
+            slices = wait_slices(ops.deadline(timeout) or math.inf, request.is_unguarded)
             if not any(self._finished.acquire(timeout=seconds) for seconds in slices):
                 raise make_error("timeout", "no response has arrived yet")
             self._finished.release()

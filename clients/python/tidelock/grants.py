@@ -141,7 +141,7 @@ class Grant(BaseGrant):
     def _leave(self, error: Optional[BaseException]) -> Optional[Error]:
         block, fence = self._blocks.pop()
         try:
-            fence.remove()
+            fence.remove(error)
             if self._is_nested(block):
                 return None if error else self._loss()
             return self._finish(error)
@@ -192,12 +192,14 @@ class Term(Grant):
 class LoopTerm(Term):
     """A term from `Client.terms`. Its loss ends the ``with`` block without an exception.
 
-    The loss cancels the current and later blocking calls in the block, like a `CancelScope`.
+    The loss cancels the current and later blocking calls in the block, like a `CancelScope`,
+    except for writes with ``guard=UNGUARDED``.
     """
 
     def __init__(self, client: Client, hold: Hold) -> None:
         super().__init__(client, hold)
         scope = self._scope = CancelScope()
+        scope._spares_unguarded = True
         self._driver.post(hold.on_loss, lambda _: scope.cancel())
 
     def __enter__(self) -> LoopTerm:
@@ -211,7 +213,7 @@ class LoopTerm(Term):
         with contextlib.suppress(Error):
             self._leave(error)
         if not self._blocks:  # the rest of the loop's body is for cleanup
-            remove_fences(self)
+            remove_fences(self, error)
         if isinstance(error, Cancelled) and any(s.cancelled for s in active_scopes.get()):
             return False
         return self._ends_term(error)

@@ -2,6 +2,8 @@
 'use strict'
 
 const assert = require('node:assert/strict')
+const { AsyncResource } = require('node:async_hooks')
+const { EventEmitter, once } = require('node:events')
 const { after, before, test } = require('node:test')
 const { setTimeout: sleep } = require('node:timers/promises')
 const { UNGUARDED } = require('tidelock')
@@ -49,6 +51,28 @@ test('a timer of a lost block still fails after all other blocks have long ended
     await lose(lock)
   }), { code: 'lock_lost' })
   await assert.rejects(late, FENCED)
+})
+
+test('the other branches of a failed Promise.all cannot write, and the caller can', async () => {
+  const events = new EventEmitter()
+  const sibling = () => once(events, 'ended').then(() => client.create('/sibling'))
+  let late
+  const work = () => Promise.all([late = sibling(), Promise.reject(new RangeError())])
+  await assert.rejects(client.mutex('/sibling-lock').runExclusive(work), RangeError)
+  events.emit('ended')
+  await assert.rejects(late, { ...FENCED, message: /block that has failed/ })
+  await client.create('/sibling')
+})
+
+test('a bound callback has the guards of the code that bound it, wherever it runs', async () => {
+  const outside = AsyncResource.bind(() => client.create('/bound-outside'))
+  let inside
+  await assert.rejects(client.withLock('/bound-lock', async lock => {
+    inside = AsyncResource.bind(() => client.create('/bound'))
+    await lose(lock)
+    await outside()
+  }), { code: 'lock_lost' })
+  await assert.rejects(inside, FENCED)
 })
 
 test('an upgrade guards in place of its read lock', async () => {

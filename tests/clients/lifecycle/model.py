@@ -45,8 +45,8 @@ class Body:
     must_fail: bool = False
     cancelled: bool = False
     outer: Optional["Body"] = None  # the body that has started this one
-    fenced: bool = False  # it has ended after a loss, so its tasks can never write again
-    lifted: bool = False  # it has ended without a loss, so its grant guards nothing any more
+    fenced: bool = False  # it has failed or ended after a loss, so its tasks can never write again
+    lifted: bool = False  # it has succeeded, so its grant guards nothing any more
 
     def enclosing(self) -> List["Body"]:
         """The bodies whose grants may guard a write of this one."""
@@ -100,8 +100,8 @@ class Model:
     def block_ended(self, body: Body, error: str) -> None:
         grant = body.grant
         grant.known_over = True
-        body.fenced |= error == "lock_lost" and self.is_lost(grant)
-        body.lifted = not error or error == "thrown" and not self.may_be_lost(grant)
+        body.fenced |= error == "thrown" or error == "lock_lost" and self.is_lost(grant)
+        body.lifted = not error
         if body.told == "throw":
             require(error == "thrown" or error and body.cancelled
                     or error == "lock_lost" and self.may_be_lost(grant), 2,

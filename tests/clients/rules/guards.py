@@ -119,6 +119,50 @@ def a_grant_stops_guarding_when_its_holder_releases_it(s: Context) -> None:
 
 
 @rule
+def the_tasks_of_a_failed_block_cannot_write(s: Context) -> None:
+    """The block has released its grant, and they may still rely on it. That also holds in a block
+    of their own, and if the failed block released its grant early. The caller is free."""
+    s.connect()
+    for number in (1, 2):
+        block = enter(s, number, "lock-%d" % number)
+        if number == 2:
+            s.driver.do("inside", 2, "release", s.at("lock-2"))
+        s.driver.do("tell", number, "throw")
+        same(s.driver.error(block).name, "thrown", "the block's error")
+        s.driver.do("set", s.path, b"after", None, None)
+    if s.language in HAS_OUTLIVING_TASKS:
+        inner = enter(s, 3, "inner", "inside", 1)
+        for number in (1, 2, 3):
+            write_fails(s, number)
+        same(write(s, 1, "unguarded"), [], "the guards of the cleanup")
+        s.driver.do("tell", 3, "return")
+        s.driver.result(inner)
+        fail_in_each_loop(s)
+
+
+def fail_in_each_loop(s: Context) -> None:
+    """A loop must not start the failed body again, because `inside` would then use the new one."""
+    for number, *command in ((4, "loop", 4, s.at("term")),
+                             (0, "partitions", s.at("group"), {"count": 1})):
+        loop = s.driver.begin(*command)
+        s.expect_event("entered", number)
+        if command[0] == "partitions":
+            s.driver.begin("cancel", loop)
+            s.expect_event("interrupted", number)
+        s.driver.do("tell", number, "throw")
+        assert s.driver.is_done(loop, 20), "a loop did not end"
+        write_fails(s, number)
+    s.call("queue.add", "queue", value="5", max_attempts=1)
+    loop = s.driver.begin("work", s.at("queue"), {"concurrency": 1})
+    s.expect_event("entered", 5)
+    s.driver.do("tell", 5, "throw")
+    wait_for(lambda: s.query("queue.dead", "queue")["items"], "there is a dead letter")
+    s.driver.begin("cancel", loop)
+    assert s.driver.is_done(loop, 20), "the worker loop did not end"
+    write_fails(s, 5)
+
+
+@rule
 def a_null_guard_is_an_error(s: Context) -> None:
     """It is what a failed `try` returns. Send nothing."""
     s.connect()

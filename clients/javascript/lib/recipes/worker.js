@@ -3,7 +3,7 @@
 
 const { createError } = require('../errors')
 const { checkWork, describeFailure } = require('../grant')
-const { enclosingGrants } = require('../guards')
+const { enclosingGrants, failBlock } = require('../guards')
 const { Loop } = require('../loop')
 const { checkOptions } = require('../operations')
 const { keepLeased } = require('../symbols')
@@ -108,6 +108,7 @@ class Worker {
     try {
       await handler(claim)
     } catch (error) {
+      failBlock()
       if (claim.held) await this.#retry(claim, describeFailure(error)).catch(() => Promise.reject(error))
       return
     }

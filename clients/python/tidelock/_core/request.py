@@ -71,6 +71,7 @@ class Request:
     insistent = False  # a write is sent even if its caller has left; a read outlasts the session
     uncancellable = False  # the caller waits for it even in a cancelled scope
     is_bare = False  # a write of the application with neither a guard nor the opt-out
+    is_unguarded = False  # a write of the application with the opt-out
     reports_expiry = False  # see Engine.expiry_reported
     prefix = NO_PREFIX
     origin: Optional[Origin] = None  # only with a telemetry hook
