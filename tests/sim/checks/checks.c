@@ -82,7 +82,7 @@ struct checks {
     struct ack acks[ACKS_MAX]; /* not judged yet */
     uint32_t acks_count;
     struct ballot promised[SIM_NODES_MAX]; /* the highest each node ever told */
-    uint64_t announced[SIM_NODES_MAX]; /* the highest slot in a VOTED of each node */
+    uint64_t announced[SIM_NODES_MAX]; /* the highest slot in each node's VOTED or hello */
     struct roster roster; /* behind the newest slot that was applied */
     uint64_t slot_applied, slot_applied_by_leader; /* the newest, by any server or leader */
     struct open_read reads[READS_MAX]; /* by key; a collision leaves one read unchecked */
@@ -473,6 +473,11 @@ void checks_read_ends(struct world *w, const struct server *n, uint64_t tag, int
 
 /* --- S10 --- */
 
+void checks_announces(struct world *w, uint32_t node, uint64_t slot)
+{
+    if (slot > w->checks->announced[node - 1]) w->checks->announced[node - 1] = slot;
+}
+
 void checks_takes(struct world *w, const struct server *n, const struct paxos_write *write)
 {
     enum { EMPTY_BATCH_MAX = 64 };
@@ -564,8 +569,7 @@ void checks_leaves(struct world *w, struct server *from, struct bytes bytes)
         !has_durable_vote(w, from->id, m->slot, m->ballot)) {
         broken(w, "node %u tells a vote that is not on its disk", from->id);
     }
-    if (m->kind == PAXOS_VOTED && m->slot > w->checks->announced[from->id - 1])
-        w->checks->announced[from->id - 1] = m->slot;
+    if (m->kind == PAXOS_VOTED) checks_announces(w, from->id, m->slot);
     blob_unref(m->vote.proposal.batch);
 }
 

@@ -15,6 +15,7 @@ void checks_init(struct world *w);
 void checks_fini(struct world *w);
 void checks_vote_durable(struct world *w, uint32_t node, const struct log_record *r);
 void checks_created(struct world *w, struct server *n, const struct vote *v);
+void checks_announces(struct world *w, uint32_t node, uint64_t slot);
 void checks_takes(struct world *w, const struct server *n, const struct paxos_write *write);
 void checks_leaves(struct world *w, struct server *from, struct bytes frame);
 void checks_applied(struct world *w, struct server *n, uint64_t slot,

@@ -207,6 +207,7 @@ static bool meets(struct server *n, const struct server *peer)
 {
     const struct witness_claim claim = replica_claim(peer->replica);
 
+    checks_announces(n->world, peer->id, claim.slot); /* `n` may have missed a VOTED for it */
     return replica_meets(n->replica, (struct replica_peer){ peer->id, peer->incarnation },
                          &claim);
 }
