@@ -51,6 +51,7 @@ struct driver {
     struct backlog backlog;
     uint64_t appended; /* the last record since the last log_submit(); 0: there is none */
     struct leader_history leaders;
+    struct ballot counted_term; /* the newest in counters.leader_changes */
     uint64_t heard_ms[NODES_MAX]; /* the loop time of each server's latest frame, by id - 1 */
     bool role_changed;      /* since the last line about it */
     bool leaderless;        /* for long, and a line says so */

@@ -103,7 +103,10 @@ static void log_role(struct driver *d)
     d->role_changed = false;
     leader_history_note(&d->leaders, s.leader, reached, (uint64_t) clock_ms(CLOCK_BOOTTIME),
                         clock_ms(CLOCK_REALTIME));
-    counters.leader_changes += s.leader != 0;
+    if (s.leader != 0 && ballot_cmp(s.ballot, d->counted_term) != 0) {
+        d->counted_term = s.ballot;
+        counters.leader_changes++;
+    }
     say_role(&s);
 }
 
