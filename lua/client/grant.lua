@@ -105,10 +105,12 @@ local function finish(grant)
   states[grant].watch:close()
 end
 
--- A loop has dealt with the grant, whatever became of its release.
+-- A loop has dealt with the grant, whatever became of its release. Returns its loss, which closing
+-- the grant then does not raise.
 local function forget(grant)
   finish(grant)
   guards.lift(grant)
+  return report(grant, states[grant].loss)
 end
 
 -- After these errors of a release function, the C half deletes the grant's nodes.

@@ -375,8 +375,7 @@ local function serve_term(loop, term, task, scope)
   local ran <const>, result <const> = grants.run_block(term, task)
   loop.state = "waiting"
   grants.release(term, nil, { scope = scope })
-  grants.forget(term)
-  local lost <const> = grants.report(term, state.loss)
+  local lost <const> = grants.forget(term)
   if not ran and (not lost or tostring(result):find("interrupted")) then return nil, result end
   loop.short_terms = not lost and clock_ms() - began_ms < SHORT_TERM_MS and (loop.short_terms or 0) + 1 or nil
   return not ran or result ~= false

@@ -19,7 +19,7 @@ end
 
 -- The interpreter turns SIGINT into the error "interrupted!".
 local function is_signal(why)
-  return native.is_ending() or type(why) == "table" and why.code == "interrupted" or
+  return type(why) == "table" and why.code == "interrupted" or
          type(why) == "string" and why:find("interrupted!$") ~= nil
 end
 
@@ -37,7 +37,7 @@ local function serve(w, claim)
   w.busy = w.busy + 1
   w.loop:activate()
   local succeeded <const>, why <const> = run_handler(w, claim)
-  local is_stopped <const> = not succeeded and is_signal(why)
+  local is_stopped <const> = native.is_ending() or not succeeded and is_signal(why) -- a handler may catch the error
   w.busy = w.busy - 1
   if w.busy == 0 then w.loop.state = "waiting" end
   if not is_stopped and not grants.end_of(claim) then
@@ -45,7 +45,7 @@ local function serve(w, claim)
   end
   grants.release(claim, { unused = is_stopped or grants.is_closing(w.client) or nil })
   grants.forget(claim)
-  if is_stopped then error(why, 0) end
+  if is_stopped then error(succeeded and "interrupted" or why, 0) end
 end
 
 -- Returns the error that ends this slot, or nil.

@@ -89,6 +89,21 @@ def a_worker_survives_an_expired_session(s: Context) -> None:
 
 
 @rule
+def a_worker_survives_a_deleted_claim(s: Context) -> None:
+    """Interrupt the handler, ignore its outcome, and claim again."""
+    s.connect()
+    loop = work(s, 1)
+    s.expect_event("entered", 1)
+    s.other.write("delete", s.at("queue/claims/" + s.children(s.at("queue/claims"))[0]))
+    s.expect_event("interrupted", 1)
+    s.driver.do("tell", 1, "throw")
+    s.expect_event("entered", 1, count=2)
+    s.driver.do("tell", 1, "return")
+    wait_for(lambda: counts(s) == [0, 0], "the item is finished")
+    stop(s, loop)
+
+
+@rule
 def a_stopped_worker_finishes_its_handlers_and_returns_unstarted_items(s: Context) -> None:
     """Do not interrupt a running handler. An item that is on its way costs no attempt."""
     s.connect()
@@ -110,9 +125,7 @@ def a_stopped_worker_finishes_its_handlers_and_returns_unstarted_items(s: Contex
     same(s.call("queue.claim", "queue", **{"try": True})["attempts"], 1, "the attempt")
 
 
-@rule
-def closing_interrupts_a_worker_and_returns_its_items_unused(s: Context) -> None:
-    """Keep the claim until the handler has returned. The loop ends without an error."""
+def close_during_handler(s: Context, outcome: str) -> None:
     s.connect()
     loop = work(s, 1)
     s.expect_event("entered", 1)
@@ -121,11 +134,23 @@ def closing_interrupts_a_worker_and_returns_its_items_unused(s: Context) -> None
     s.expect_event("interrupted", 1)
     time.sleep(0.05)
     same(counts(s), [0, 1], "the waiting and the claimed items")
-    s.driver.do("tell", 1, "throw")
+    s.driver.do("tell", 1, outcome)
     s.driver.result(closing)
     s.driver.result(loop)
     wait_for(lambda: counts(s) == [1, 0], "the item is returned", 10)
     same(s.call("queue.claim", "queue")["attempts"], 1, "the attempt")
+
+
+@rule
+def closing_interrupts_a_worker_and_returns_its_items_unused(s: Context) -> None:
+    """Keep the claim until the handler has returned. The loop ends without an error."""
+    close_during_handler(s, "throw")
+
+
+@rule
+def an_interrupted_handler_that_returns_does_not_finish_its_item(s: Context) -> None:
+    """It may have returned only because of the interruption."""
+    close_during_handler(s, "return")
 
 
 @rule

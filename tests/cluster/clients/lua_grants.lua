@@ -140,6 +140,18 @@ rule("a blocking worker retries, and extends the lease of a busy handler", funct
   assert(table.concat(attempts, " ") == "1 2" and jobs:size() == 0 and #jobs:dead_letters() == 0)
 end)
 
+rule("a worker continues after a loss that its handler has not noticed", function()
+  local jobs <const>, scope <const>, attempts <const> = other:queue("/unnoticed"), other:scope(), {}
+  assert(jobs:add("job", { max_attempts = 3 }))
+  assert(code_of(jobs:work(function(claim)
+    attempts[#attempts + 1] = claim.attempts
+    if claim.attempts == 3 then return scope:cancel() end
+    run(function() assert(c:delete(claim.path)) end)
+    if claim.attempts == 2 then error("declined") end
+  end, { scope = scope })) == "cancelled")
+  assert(table.concat(attempts, " ") == "1 2 3" and jobs:size() == 0 and #jobs:dead_letters() == 0)
+end)
+
 rule("a blocking client that its task closes keeps the term until the task returns", function()
   local own <const>, election <const> = assert(tidelock.connect()), other:election("/own")
   assert(code_of(own:election("/own"):while_leading("me", function()

@@ -143,6 +143,25 @@ def a_program_that_catches_the_error_ends_all_the_same() -> None:
 
 
 @rule
+def a_handler_that_catches_the_error_does_not_finish_its_item() -> None:
+    process = start("""
+        local c <const> = assert(require("tidelock").connect())
+        assert(c:queue("/work"):add("item", { max_attempts = 1 }))
+        c:queue("/work"):work(function()
+          io.stderr:write("ready ")
+          pcall(c.call, c, "queue.take", { path = "/queue" })
+        end)""")
+    assert process.stderr is not None
+    same(process.stderr.read(6), b"ready ", "what it said")
+    signal_in_wait(process, signal.SIGTERM)
+    process.communicate(timeout=20)
+    same(process.returncode, -signal.SIGTERM, "its end")
+    with cluster.connect(1) as connection:
+        state = connection.call("query", "queue.peek", {"path": "/work"})["value"]
+    assert state.get("next"), "no item awaits delivery: %s" % state
+
+
+@rule
 def a_signal_that_is_ignored_ends_no_wait() -> None:
     process = start_holder('assert(c:lock("/taken"))', signal.SIGHUP)
     signal_in_wait(process, signal.SIGHUP)
