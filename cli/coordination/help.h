@@ -88,7 +88,7 @@
     "\n"                                                                                    \
     "After SIGINT or SIGTERM, running commands may finish, and the exit status is 0. After\n" \
     "--stop-timeout or a second signal they are stopped, and their items are returned\n"    \
-    "without using an attempt."
+    "without using an attempt, whatever their exit status."
 
 #define CONFIG_PUT_HELP                                                                     \
     "Pass - as VALUE to read standard input. To read a file, pass @FILE as VALUE, or use\n" \

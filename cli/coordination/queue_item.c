@@ -82,13 +82,14 @@ static void choose_retry(const struct item *item, int status, struct hold_releas
     pack_uint(&r->arguments, retry_delay_ms(item));
 }
 
-/* A command that cannot be started would use up the attempts of every item. */
+/* A command that cannot be started would use up the attempts of every item. The status of an
+ * interrupted command does not show whether it has finished, because it may trap SIGTERM. */
 static void choose_release(void *ctx, const struct hold_end *end, struct hold_release *r)
 {
     struct item *item = ctx;
 
     if (end->is_unstartable) item->fatal_status = end->status;
-    if (end->status == 0) {
+    if (end->status == 0 && !end->was_interrupted) {
         *r = (struct hold_release){ .function = "queue.done", .outcome = "done" };
     } else if (end->status > 0 && !end->was_interrupted && !end->is_unstartable) {
         choose_retry(item, end->status, r);

@@ -32,13 +32,14 @@ struct worker {
     int status;
 };
 
-/* The child has a process group of its own, so that Ctrl-C does not interrupt its command. */
+/* The child has a process group of its own, so that Ctrl-C does not interrupt its command.
+ * It dies with the worker, and its guardian then stops the command and ends the session. */
 _Noreturn static void run_child(const struct worker *w, const struct slot *slot,
                                 pid_t parent)
 {
     setpgid(0, 0);
     signal(SIGTERM, SIG_DFL);
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigprocmask(SIG_SETMASK, &w->inherited_mask, NULL);
     if (getppid() != parent) _exit(0);
     usleep(1000 * slot->pause_ms);

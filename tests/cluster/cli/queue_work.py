@@ -7,8 +7,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import FAILED, cli, fails  # noqa: E402
-from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, make_folder, rule,  # noqa: E402
-                      run, same, wait_for)
+from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, is_alive,  # noqa: E402
+                      make_folder, rule, run, same, wait_for)
 
 begin(180)
 cluster = Cluster(1)
@@ -112,6 +112,48 @@ def an_interrupted_or_unstartable_command_uses_no_attempt():
     wait_for(lambda: is_empty("/e"), "the item is done")
     stop(worker)
     same(lines("/e"), ["e 1 data of e"] * 2)
+
+
+def start_trapping(path, *flags):
+    """Returns the worker and the process ID of its command, which exits with 0 at SIGTERM."""
+    script = 'trap "exit 0" TERM; echo $$ >>.%s-pid.log; ' % path + UNTIL_GO
+    worker = start(path, script, *flags)
+    return worker, int(wait_for(lambda: lines(path + "-pid"), "the command runs")[0])
+
+
+@rule
+def an_interrupted_command_that_exits_with_0_does_not_finish_its_item():
+    add("/trap", "trap", max_attempts=1)
+    stop(start_trapping("/trap", "--stop-timeout", "0")[0])
+    assert not is_empty("/trap"), "the item was removed"
+    worker = start("/trap", "")
+    wait_for(lambda: is_empty("/trap"), "the item is done")
+    stop(worker)
+    same(lines("/trap"), ["trap 1 data of trap"] * 2)
+
+
+@rule
+def the_command_of_a_killed_worker_is_stopped_before_its_item_is_delivered_again():
+    add("/killed", "killed")
+    killed, command = start_trapping("/killed", "--stop-timeout", "3600000")
+    killed.kill()
+    killed.wait()
+    worker = start("/killed", "")
+    wait_for(lambda: len(lines("/killed")) == 2, "the item is delivered again")
+    assert not is_alive(command), "the first command still runs"
+    stop(worker)
+
+
+@rule
+def the_worker_survives_a_deleted_claim():
+    add("/deleted", "deleted")
+    worker, _ = start_trapping("/deleted")
+    with Connection(cluster.servers) as c:
+        claim = c.call("children", "/deleted/claims")["children"][0]
+    same(cli("delete", "/deleted/claims/" + claim)[0], 0, "the status of the deletion")
+    wait_for(lambda: len(lines("/deleted")) == 2, "the item is delivered again")
+    let_finish("deleted")
+    stop(worker)
 
 
 @rule
