@@ -1,5 +1,6 @@
 """What tests/clients/rules/workers.py leaves out."""
 import asyncio
+import contextlib
 
 import pytest
 from test_asyncio import in_loop
@@ -71,6 +72,35 @@ async def test_a_second_cancellation_interrupts_the_handlers(client, server, pat
     worker.cancel()
     await asyncio.wait([worker])
     assert worker.cancelled() and await client.queue(path).take(20) == b"item"
+
+
+@pytest.mark.parametrize("returns", [False, True], ids=["raises", "returns"])
+@pytest.mark.parametrize("cancels_all", [False, True], ids=["second_cancellation", "all_tasks"])
+def test_a_cancelled_handler_gives_its_item_back_unused(server, other, path, cancels_all, returns):
+    async def main():
+        async def handle(_):
+            started.set_result(asyncio.current_task())
+            with contextlib.suppress(asyncio.CancelledError if returns else ()):
+                await asyncio.Event().wait()
+
+        started = asyncio.get_running_loop().create_future()
+        async with server.async_client() as client:
+            earlier = asyncio.all_tasks()
+            worker = asyncio.ensure_future(client.queue(path).work(handle))
+            slot = await started
+            if cancels_all:  # as at the end of asyncio.run, where the handler may resume first
+                for task in [slot, *(asyncio.all_tasks() - earlier - {slot})]:
+                    task.cancel()
+            else:
+                worker.cancel()
+                while client.status().loops:
+                    await asyncio.sleep(0.01)
+                worker.cancel()
+            await asyncio.wait([worker])
+
+    other.queue(path).add("item", max_attempts=1)
+    asyncio.run(main())
+    assert other.queue(path).claim(20).attempts == 1
 
 
 def test_a_claim_whose_task_never_started_uses_no_attempt(server, other, path):

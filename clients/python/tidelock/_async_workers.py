@@ -25,8 +25,15 @@ class TaskWorker(_Worker):
         super().__init__(client, self.driver, path, concurrency, lease, retry_delay)
         self.is_stopped = False
         self.busy: Set[object] = set()  # the slots that are running a handler
+        self.interruption = asyncio.get_running_loop().create_future()  # it is only cancelled
+
+    async def _await_interruption(self) -> None:
+        """`asyncio.run` ends by cancelling all tasks. That cancels the future which this task
+        awaits, before any handler resumes."""
+        await self.interruption
 
     async def run(self) -> None:
+        asyncio.ensure_future(self._await_interruption())
         slots = [asyncio.ensure_future(self._slot()) for _ in range(self.concurrency)]
         try:
             await asyncio.wait(slots, return_when=asyncio.FIRST_EXCEPTION)
@@ -34,6 +41,7 @@ class TaskWorker(_Worker):
             self.is_stopped = True
             self.loop.end()
             errors = await self._finish(slots)
+            self.interruption.cancel()
         if errors:
             raise errors[0]
 
@@ -48,6 +56,7 @@ class TaskWorker(_Worker):
                 await asyncio.wait(slots)
             except asyncio.CancelledError as error:
                 cancellation = [error]
+                self.interruption.cancel()
         return [*cancellation, *filter(None, (s.exception() for s in slots if not s.cancelled()))]
 
     async def _slot(self) -> None:
@@ -58,6 +67,14 @@ class TaskWorker(_Worker):
                 await self._handle(claim)
                 self.busy.discard(asyncio.current_task())
 
+    async def _run(self, claim: AsyncClaim, work: Awaitable[object]) -> None:
+        """An interrupted handler may return without having finished its item."""
+        try:
+            await work
+        finally:
+            if self.interruption.cancelled():
+                claim._release_soon(unused=True)
+
     async def _handle(self, claim: AsyncClaim) -> None:
         is_wrong = False
         try:
@@ -66,7 +83,7 @@ class TaskWorker(_Worker):
                 try:
                     work = self.handler(claim)
                     is_wrong = not inspect.isawaitable(work)
-                    await (claim.give_back(unused=True) if is_wrong else work)
+                    await (claim.give_back(unused=True) if is_wrong else self._run(claim, work))
                 except Exception as error:
                     await self.driver.run(self.retry(claim, error))
         except Error:  # the claim was lost, so its item is delivered again

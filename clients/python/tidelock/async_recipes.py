@@ -126,7 +126,7 @@ class AsyncQueue(_Recipe):
         """Like `Queue.work`, with `concurrency` tasks.
 
         A cancellation ends the loop once the running handlers have finished. A second one cancels
-        them.
+        them, and their items are given back unused.
         """
         await TaskWorker(self.client, self._full_path, handler, concurrency, lease,
                          retry_delay).run()
