@@ -765,7 +765,7 @@ queue.about.state = {
                               "whose delay has passed, but only 1,000 of them while 1,000 others are still delayed." },
     claimed = "natural",
     abandoned = { "integer",
-                  doc = "The number of claimed items whose worker has died." },
+                  doc = "The number of items in `claimed` whose claim has ended. They are not in `size`." },
     waiting = "natural",
     delayed = { "natural?", doc = "The number of items that are still delayed. Absent until the queue uses a " ..
                                   "feature such as `delay`." },
