@@ -39,6 +39,7 @@ OWN_SETTINGS = {
     "faults/slow_links.py": "it configures TLS itself",
     "operations/admin_page.py": "health_reports.py covers the page of secured servers",
     "operations/health_reports.py": "it secures its servers itself",
+    "operations/leader_changes.py": "it secures its servers itself",
     "operations/self_contained.py": "it secures its servers itself",
     "operations/kubernetes.py": "it runs the manifest, which secures its servers",
     "clients/zookeeper*": "zookeeper_acl.py covers the ZooKeeper port of secured servers",
