@@ -14,7 +14,9 @@ struct ranked_lock {
     struct buf calls; /* of struct parked_call * */
     uint64_t waited_ms;
     uint64_t position; /* orders hidden locks, whose paths must not */
-    bool is_hidden, has_session;
+    bool is_private;   /* the viewer may not see its tokens and holder nodes, */
+    bool is_hidden;    /* nor its path */
+    bool has_session;
 };
 
 struct lock_report {
@@ -162,8 +164,8 @@ static void add_lock(struct lock_report *p, struct known_lock *l)
     if (!monitors(q) && !viewer_sees_lock(p->r, q->viewer, l->path)) return;
     p->count++;
     if (!may_be_listed(p, &e)) return;
-    e.is_hidden = monitors(q) && !bytes_equal(l->path, q->path) &&
-                  !viewer_sees_lock(p->r, q->viewer, l->path);
+    e.is_private = monitors(q) && !viewer_sees_lock(p->r, q->viewer, l->path);
+    e.is_hidden = e.is_private && !bytes_equal(l->path, q->path);
     buf_put(&p->best, &e, sizeof e);
     if (ranked_count(&p->best) / 2 >= q->limit) keep_best(p);
 }
@@ -245,11 +247,11 @@ static struct lock_holder holder_of(const struct ranked_lock *e,
                                     const struct known_grant *g)
 {
     const size_t cut = path_is_root(e->lock->path) ? 1 : e->lock->path.len + 1;
-    const bool has_name = !e->is_hidden && g->node.len > cut;
+    const bool has_name = !e->is_private && g->node.len > cut;
 
     return (struct lock_holder){
         .session = g->session,
-        .token = e->is_hidden ? 0 : g->token,
+        .token = e->is_private ? 0 : g->token,
         .since_ms = g->since_ms,
         .node = has_name ? bytes_of(g->node.ptr + cut, g->node.len - cut) : BYTES_LIT("")
     };

@@ -74,6 +74,9 @@ def a_monitor_sees_holders_and_waiting_calls_but_only_readable_paths() -> None:
     wait_for(lambda: len(root.call("recipe.waiting")["calls"]) == 2, "both wait")
     check(method("lock.list"), "/public/lock", "(hidden)")
     assert "1 waiting" in cluster.cli("why", "/s3cret/lock", user="oncall")[1]
+    for command in ("why", "locks"):
+        same(["token" in cluster.cli(command, path, user="oncall")[1]
+              for path in ("/public/lock", "/s3cret/lock")], [True, False], command)
     cluster.add_user("job", "lock /public")
     assert "1 waiting" in cluster.cli("why", "/public/lock", user="job")[1]
     same([cluster.cli("why", "/s3cret/lock", user=name)[0] != 0 for name in ("job", "web")],
