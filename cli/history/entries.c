@@ -6,6 +6,10 @@
 #include "cli/history/sources.h"
 #include "core/archive/replay.h"
 
+#define AT_ADVICE                                                                          \
+    "--at needs a zxid from `tidelock history`, or a time such as 2026-01-31T14:04:59Z, "  \
+    "not a Unix time"
+
 int moment_parse(const struct options *o, struct moment *m)
 {
     const char *text = o->text[FLAG_AT];
@@ -13,12 +17,58 @@ int moment_parse(const struct options *o, struct moment *m)
 
     m->field = "zxid";
     if (options_read_number(text, 1, INT64_MAX, &m->value)) return 0;
-    if (!replay_parse_time(text, &time_ms)) {
-        return report_usage(o->command,
-                            "--at needs a zxid, or a time such as 2026-01-31T14:04:59Z");
-    }
+    if (!replay_parse_time(text, &time_ms)) return report_usage(o->command, AT_ADVICE);
     *m = (struct moment){ "time_ms", (uint64_t) time_ms };
     return 0;
+}
+
+static void ask_value(struct ask *a, const struct options *o, struct moment at,
+                      const char *path)
+{
+    ask_init_with(a, o, METHOD_HISTORY_GET, false, bytes_str(path));
+    ask_level(a);
+    ask_option_uint(a, at.field, at.value);
+}
+
+/* Returns ERR_LAGGED unless another server knows the answer. */
+static int ask_others(struct ask *a, struct remote *first, remote_result_fn fn, void *ctx)
+{
+    const struct servers *sources = sources_find(a->o);
+
+    for (size_t i = 0; i < sources->count; i++) {
+        struct remote remote;
+
+        remote_open_one(&remote, &sources->at[i], a->o->timeout_ms);
+        const int code = ask_send(a, &remote, fn, ctx);
+        const bool is_denial = code == ERR_NO_NODE || code == ERR_BAD_OPTION;
+
+        if (is_denial) memcpy(first->message, remote.message, sizeof remote.message);
+        remote_close(&remote);
+        if (code == 0 || is_denial) return code;
+    }
+    return ERR_LAGGED;
+}
+
+int moment_read_value(const struct options *o, struct remote *remote, struct moment at,
+                      remote_result_fn fn, void *ctx)
+{
+    struct ask a;
+
+    ask_value(&a, o, at, o->words[0]);
+    int code = ask_send(&a, remote, fn, ctx);
+
+    if (code == ERR_LAGGED) code = ask_others(&a, remote, fn, ctx);
+    ask_fini(&a);
+    return code;
+}
+
+int moment_probe(const struct options *o, struct remote *remote, struct moment at,
+                 const char *path)
+{
+    struct ask a;
+
+    ask_value(&a, o, at, path);
+    return ask_send_once(&a, remote, NULL, NULL);
 }
 
 bool entry_is(const msgpack_object *entry, const char *kind)
@@ -145,9 +195,14 @@ int entries_read(const struct options *o, struct remote *remote, struct entries 
 int history_conclude(const struct options *o, struct remote *remote, int code,
                      struct buf *text)
 {
-    if (code != ERR_REFUSED) return ask_conclude(o, remote, code, text);
-    report_note(o->command, "refused: %s", report_without_name(remote->message, code));
+    if (code != ERR_REFUSED && code != ERR_LAGGED && code != ERR_BAD_OPTION)
+        return ask_conclude(o, remote, code, text);
+    const char *why = report_without_name(remote->message, code);
+    int status = (int) report_exit_of(code);
+
+    if (code != ERR_BAD_OPTION) report_note(o->command, "%s: %s", error_name(code), why);
+    else status = report_usage(o->command, "%s: " AT_ADVICE, why);
     remote_close(remote);
     buf_fini(text);
-    return (int) report_exit_of(code);
+    return status;
 }

@@ -12,6 +12,15 @@ struct moment {
 /* Reads --at. Returns 0, or prints the mistake and returns the exit status. */
 int moment_parse(const struct options *o, struct moment *m);
 
+/* Calls `fn` with the result of `history.get`. If the server does not know the value, it asks the
+ * others. Returns 0, or an error code with remote->message: ERR_BAD_OPTION if the cluster never had
+ * such a moment. */
+int moment_read_value(const struct options *o, struct remote *remote, struct moment at,
+                      remote_result_fn fn, void *ctx);
+/* The same for any path, but only from this server, and without the value. */
+int moment_probe(const struct options *o, struct remote *remote, struct moment at,
+                 const char *path);
+
 struct entries {
     bool (*each)(void *ctx, const msgpack_object *entry); /* false: stop */
     void *ctx;
@@ -26,7 +35,7 @@ int entries_read(const struct options *o, struct remote *remote, struct entries 
 bool entry_is(const msgpack_object *entry, const char *kind);
 bool entry_is_change(const msgpack_object *entry);
 
-/* Like ask_conclude(), but does not attribute ERR_REFUSED to a recipe. */
+/* Like ask_conclude(), but without the general texts of errors that mean something else here. */
 int history_conclude(const struct options *o, struct remote *remote, int code,
                      struct buf *text);
 

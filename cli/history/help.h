@@ -16,7 +16,8 @@
     "Undoes the latest change of the node, including its deletion. With --at, it undoes\n"  \
     "all changes after that moment. With --recursive, it does the same for the subtree.\n"  \
     "\n"                                                                                    \
-    "Each node gets an ordinary write, which fails if somebody changes the node first.\n"   \
+    "The writes are ordinary ones, which fail if somebody changes a node first. Without\n"  \
+    "--at, they are one transaction. With --at, you can repeat an interrupted revert.\n"    \
     WRITE_HELP
 
 #define FORGET_HELP                                                                         \

@@ -6,9 +6,9 @@
 #include "cli/common/ask.h"
 #include "cli/common/fields.h"
 #include "cli/common/json.h"
+#include "cli/common/listing.h"
 #include "cli/common/report.h"
 #include "cli/history/entries.h"
-#include "cli/history/sources.h"
 #include "core/base/escape.h"
 #include "core/base/utf8.h"
 
@@ -125,13 +125,18 @@ int command_history(const struct options *o)
     if (code != 0) return ask_fail(o, code, remote.message);
     code = entries_read(o, &remote, &e);
     const bool is_empty = l.text.len == 0;
+
+    if (e.is_partial && o->json) {
+        json_put_after(&l.text, "{\"kind\":\"partial\",\"path\":", o->words[0]);
+        buf_put_text(&l.text, "}\n");
+    }
     const int status = ask_conclude(o, &remote, code, &l.text);
 
     if (status != 0) return status;
     if (l.is_cut)
         report_note(o->command, "there are older entries: raise --limit to see them");
-    if (e.is_partial) report_note(o->command, "changes that you may not read were omitted");
-    else if (is_empty)
+    if (e.is_partial) return listing_report_partial(o, o->words[0]);
+    if (is_empty)
         report_note(o->command, "no changes are recorded for this path; ephemeral nodes, "
                                 "locks and /tidelock have no history");
     return 0;
@@ -152,51 +157,19 @@ static void print_value(void *ctx, const msgpack_object *result)
     buf_put_text(p->text, "}\n");
 }
 
-/* Returns ERR_LAGGED unless another server knows the answer. */
-static int ask_others(struct ask *a, struct remote *first, struct printer *printer)
-{
-    const struct servers *sources = sources_find(a->o);
-
-    for (size_t i = 0; i < sources->count; i++) {
-        struct remote remote;
-
-        remote_open_one(&remote, &sources->at[i], a->o->timeout_ms);
-        const int code = ask_send(a, &remote, print_value, printer);
-
-        if (code == ERR_NO_NODE)
-            memcpy(first->message, remote.message, sizeof remote.message);
-        remote_close(&remote);
-        if (code == 0 || code == ERR_NO_NODE) return code;
-    }
-    return ERR_LAGGED;
-}
-
-static int read_value(struct ask *a)
-{
-    struct buf text = { 0 };
-    struct printer printer = { a->o, &text };
-    struct remote remote;
-    int code = remote_open(&remote, a->o, 0);
-
-    if (code != 0) return ask_fail(a->o, code, remote.message);
-    code = ask_send(a, &remote, print_value, &printer);
-    if (code == ERR_LAGGED) code = ask_others(a, &remote, &printer);
-    return ask_conclude(a->o, &remote, code, &text);
-}
-
 int command_get_now_or_at(const struct options *o)
 {
+    struct buf text = { 0 };
+    struct printer printer = { o, &text };
+    struct remote remote;
     struct moment at;
-    struct ask a;
 
     if (!options_given(o, FLAG_AT)) return command_get(o);
-    int status = moment_parse(o, &at);
+    int code = moment_parse(o, &at);
 
-    if (status != 0) return status;
-    ask_init_with(&a, o, METHOD_HISTORY_GET, false, bytes_str(o->words[0]));
-    ask_level(&a);
-    ask_option_uint(&a, at.field, at.value);
-    status = read_value(&a);
-    ask_fini(&a);
-    return status;
+    if (code != 0) return code;
+    code = remote_open(&remote, o, 0);
+    if (code != 0) return ask_fail(o, code, remote.message);
+    code = moment_read_value(o, &remote, at, print_value, &printer);
+    return history_conclude(o, &remote, code, &text);
 }

@@ -315,3 +315,13 @@ bool journal_search(const struct journal *j, struct bytes recent, const struct s
     buf_fini(&room);
     return more;
 }
+
+uint64_t journal_first_ms(const struct journal *j, struct bytes recent, uint64_t first_zxid)
+{
+    struct reader all = reader_of(recent);
+    struct history_block b;
+
+    if (j->count > 0) b.covers = j->segments[0].covers;
+    else if (!block_next(&all, &b)) return 0;
+    return b.covers.from == first_zxid + 1 ? b.covers.from_ms : 0;
+}

@@ -44,5 +44,8 @@ static inline uint64_t search_cursor_after(const struct history_record *r)
  * `found`. Returns true if the page is full, so that there may be more. */
 bool journal_search(const struct journal *j, struct bytes recent, const struct search *q,
                     struct buf *found);
+/* The time of the cluster's first transaction, or 0 if the history does not begin with it. */
+uint64_t journal_first_ms(const struct journal *j, struct bytes recent,
+                          uint64_t first_zxid);
 
 #endif

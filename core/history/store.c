@@ -96,6 +96,7 @@ static void search(struct history_store *h, struct history_query *q)
     pthread_mutex_unlock(&h->backlog_lock);
     journal_erase(&h->journal);
     q->more = journal_search(&h->journal, buf_bytes(&recent), &q->search, &q->found);
+    q->first_ms = journal_first_ms(&h->journal, buf_bytes(&recent), q->search.first_zxid);
     buf_fini(&recent);
 }
 

@@ -39,6 +39,7 @@ struct history_query {
     struct search search; /* the caller keeps its path */
     struct buf found;     /* as journal_search() gives it; the caller frees it */
     bool more;
+    uint64_t first_ms; /* as journal_first_ms() gives it */
     struct list member;
 };
 

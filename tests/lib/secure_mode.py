@@ -32,6 +32,7 @@ OWN_SETTINGS = {
     "docs/*": "it runs the manual's commands as printed",
     "api/protocol_basics.py": "it uses third-party RPC clients that have no TLS",
     "api/history.py": "it secures its servers itself",
+    "api/revert.py": "it secures its servers itself",
     "api/recipe_plan.py": "it secures its servers itself",
     "api/lock_delay_releases.py": "it starts released servers itself",
     "cli/json_output.py": "its ZooKeeper commands have no TLS",

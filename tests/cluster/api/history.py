@@ -14,14 +14,6 @@ from writers import Writer, get_on, stop_all  # noqa: E402
 
 WRITES = int(os.environ.get("WRITES", 2000))
 ZK_DELETE, ZK_SET_ACL, ZK_CLOSE = 2, 7, -11
-REPLACER = """
-local m = { on = { { path = "/app/race/a", react = "_replace" } } }
-function m._replace(tx)
-  tx:delete("/app/race/b")
-  tx:create("/app/race/b", "somebody else's")
-end
-return m
-"""
 
 begin(120 + WRITES // 1000)
 cluster = Secured(3, "--log-segment-bytes", "262144", "--log-keep-bytes", "1048576", *PATIENT)
@@ -86,20 +78,7 @@ def a_past_value_is_read_by_zxid_or_time():
             same(refusal(c, "history.get", "/app/past", zxid=zxid), "no_node")
         same(refusal(c, "history.get", "/app/past"), "bad_option")
     same(cli("get", "/app/colour", "--at", "2200-01-01T00:00:00Z"), "blue")
-    same(cluster.cli("get", "/app/colour", "--at", "2001-01-01T00:00:00Z", user="web")[0], 4)
-
-
-@rule
-def a_deleted_subtree_of_several_pages_returns():
-    with cluster.connect("web") as c:
-        c.call("create", "/app/tree", b"top")
-        c.call("multi", [["create", "/app/tree/n%d" % i, b"%d" % i] for i in range(120)])
-        before = [(n["path"], n["data"]) for n in c.call("tree", "/app/tree", data=True)["nodes"]]
-        zxid = c.call("delete_tree", "/app/tree")["zxid"]
-        same(len(cli("revert", "/app/tree", "--recursive").splitlines()), 121)
-        after = c.call("tree", "/app/tree", data=True)["nodes"]
-        same([(n["path"], n["data"]) for n in after], before)
-        assert "nothing to undo" in cli("revert", "/app/tree", "--recursive", "--at", str(zxid - 1))
+    same(cluster.cli("get", "/app/colour", "--at", "2001-01-01T00:00:00Z", user="web")[0], 2)
 
 
 @rule
@@ -112,56 +91,6 @@ def only_the_history_tells_the_value_at_a_time():
         root.call("multi", [["create", "/app/restored", b"old"],
                             ["restore", "/app/restored", {"ctime": 1, "mtime": 1}]])
         same(refusal(root, "history.get", "/app/restored", time_ms=moment), "no_node")
-
-
-@rule
-def numbered_nodes_return_and_their_numbers_are_not_issued_again():
-    with cluster.connect("web") as c:
-        c.call("create", "/app/jobs", b"")
-        paths = [c.call("create", "/app/jobs/", b"job", sequential=True)["path"] for _ in range(4)]
-        for is_created_again in (False, True):
-            before = c.call("delete", paths.pop(0))["zxid"]
-            c.call("set", paths[0], b"changed")
-            c.call("delete_tree", "/app/jobs")
-            if is_created_again:
-                c.call("create", "/app/jobs", b"")
-            cli("revert", "/app/jobs", "--recursive", "--at", str(before))
-            same([(n["path"], n["data"]) for n in c.call("tree", "/app/jobs", data=True)["nodes"]],
-                 [("/app/jobs", b"")] + [(path, b"job") for path in paths])
-            paths.append(c.call("create", "/app/jobs/", b"job", sequential=True)["path"])
-            assert paths[-1] > paths[-2], paths
-
-
-@rule
-def a_revert_invents_no_parent_and_does_not_undo_a_part_of_a_deletion():
-    with cluster.connect("web") as c:
-        zxid = c.call("create", "/app/up/per/leaf", b"1", parents=True)["zxid"]
-        c.call("delete", "/app/up/per/leaf")
-        cli("set", "/app/up", "between the steps")
-        c.call("delete_tree", "/app/up")
-        steps = "--recursive --at %d" % zxid
-        for words, advice in ((["/app/up/per/leaf"], "`tidelock revert /app/up --recursive`"),
-                              (["/app/up", "--recursive"], steps), (["/app/up"], steps)):
-            status, text = cluster.cli("revert", *words, user="web")
-            assert status != 0 and advice in text, text
-            same(refusal(c, "get", "/app/up"), "no_node")
-    cli("revert", "/app/up", *steps.split())
-    same(cli("get", "/app/up/per/leaf"), "1")
-    cli("delete", "/app/up", "--recursive")
-    status, text = cluster.cli("revert", "/app/up", user="web")
-    assert status != 0 and "pass --recursive" in text, text
-
-
-@rule
-def a_revert_spares_a_node_that_is_created_again_meanwhile():
-    with cluster.root() as root:
-        zxid = root.call("create", "/app/race/a", b"1", parents=True)["zxid"]
-        root.call("set", "/app/race/a", b"2")
-        root.call("create", "/app/race/b", b"")
-        root.call("create", "/tidelock/recipes/replacer", REPLACER.encode(), parents=True)
-    status, text = cluster.cli("revert", "/app/race", "--recursive", "--at", str(zxid))
-    assert status != 0 and "created again" in text, text
-    same(cli("get", "/app/race/b"), "somebody else's")
 
 
 @rule
@@ -192,6 +121,8 @@ def a_reader_needs_the_permission_and_keys_have_no_history():
         page = c.call("history", "/app", recursive=True)
         assert page["partial"] and "denied" not in repr(page), page
         same(refusal(c, "history.get", "/app/denied", zxid=zxid), "not_permitted")
+    status, text = cluster.cli("history", "/app", "--recursive", "-o", "json", user="web")
+    assert status == 6 and '{"kind":"partial","path":"/app"}\n' in text, text
     same(history("/tidelock", recursive=True), [])
 
 

@@ -48,7 +48,7 @@ def a_subtree_that_is_deleted_soon_after_a_gap_is_reverted():
         tidelock("delete", top, "--recursive")
         done = tidelock("revert", top, "--recursive")
         if top == "/older" and done.returncode != 0:  # the gap might hide an earlier step
-            at = done.stderr.split()[-1].strip(")")
+            at = done.stderr.split()[-1].strip("`")
             done = tidelock("revert", top, "--recursive", "--at", at)
         same((done.returncode, tidelock("get", top + "/a").stdout), (0, "2"), done.stderr)
 

@@ -13,6 +13,8 @@
 
 enum { PAGE_DEFAULT = 100 };
 
+#define TOO_EARLY "the moment is before the cluster's first transaction"
+
 struct asked {
     struct history_read read;
     uint64_t conn_number;
@@ -201,12 +203,17 @@ static void answer_value(struct conn *c, const struct asked *a)
     struct history_record r = { 0 };
     int code = 0;
 
+    if (q->kind == SEARCH_AFTER_TIME && q->after < a->read.query.first_ms)
+        return rpc_error(conn_out(c), a->msgid, ERR_BAD_OPTION, TOO_EARLY);
     if (!record_peek(&found, &r) || !record_decode_rest(&r) ||
         (r.kind == RECORD_GAP && a->unchanged_code == 0 && a->mzxid < r.czxid)) {
         code = a->unchanged_code;
         if (!a->is_null) r.old = a->data.len > 0 ? buf_bytes(&a->data) : BYTES_LIT("");
     } else if (!history_read_shows(c->service, &a->read, &r)) {
         code = ERR_NOT_PERMITTED;
+    } else if (record_is_erasure(&r)) {
+        return rpc_error(conn_out(c), a->msgid, ERR_LAGGED,
+                         "lagged: an administrator has erased the history of that moment");
     } else if (r.kind > RECORD_DELETE) {
         code = ERR_LAGGED;
     } else {
@@ -270,6 +277,18 @@ static bool refuses_reader(struct buf *out, const struct job *j, struct bytes pa
     return true;
 }
 
+/* Such a number is a mistake, for example a Unix time. */
+static bool refuses_zxid(struct buf *out, const struct job *j, uint64_t zxid)
+{
+    const struct driver *d = j->conn->service->driver;
+    const char *why = zxid < driver_first_zxid(d) ? TOO_EARLY
+                      : zxid > driver_zxid(d) ? "the zxid is after the latest transaction"
+                                              : NULL;
+
+    if (why != NULL) rpc_error(out, j->id, ERR_BAD_OPTION, why);
+    return why != NULL;
+}
+
 /* A restore or an import can set `mtime` back, so only the search shows that a node is unchanged
  * since a time. A later `mtime` indicates a change without a record, unless `touch` has set it. */
 static void note_current(struct asked *a, const struct node *n)
@@ -295,6 +314,8 @@ static int start(struct buf *out, const struct job *j, struct asked *a)
     struct node n;
 
     if (refuses_reader(out, j, q->path)) return ERR_NOT_PERMITTED;
+    if (q->kind == SEARCH_AFTER_ZXID && refuses_zxid(out, j, q->after))
+        return ERR_BAD_OPTION;
     if (q->kind != SEARCH_PAGE && node_find(view, q->path, &n)) {
         if (q->kind == SEARCH_AFTER_ZXID && n.mzxid <= q->after)
             return put_value(out, j->id, 0, n.data, driver_zxid(s->driver));
