@@ -86,7 +86,6 @@ void world_init(struct world *w, const struct options *o)
     hearing_init(w);
     tenure_init(w);
     for (uint32_t id = 1; id <= o->nodes; id++) node_init(&w->nodes[id - 1], w, id);
-    for (uint32_t id = 1; id <= o->nodes; id++)
     admin_init(w);
     subtree_workload_init(w);
     timer_workload_init(w);
