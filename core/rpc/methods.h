@@ -334,7 +334,8 @@ enum method_needs {
       "{data, zxid}", \
       "Returns the data that a node had after the transaction `zxid`, or at `time_ms` " \
       "(milliseconds since 1970). Fails with `no_node` if the history has no such node at that " \
-      "moment, and with `lagged` if the value is no longer known.") \
+      "moment, with `lagged` if the value is no longer known, and with `bad_option` for a " \
+      "moment outside the cluster's life.") \
     M(HISTORY_ERASE, "history.erase", ADMIN, V(path, p), V(recursive, b) WRITES, \
       "{zxid}", \
       "Erases the recorded changes of a node, or with `recursive` of its subtree, on every " \
@@ -558,8 +559,8 @@ enum method_needs {
       "for. Of the `count` matches, `limit` are listed (default 100, at most 1000). If holders " \
       "or waiters are missing for lack of room, skip the first ones with `after`.\n\n" \
       "A user sees the paths that it may read or lock. With `monitor` it also sees any `path` " \
-      "that it names, and the other locks as `(hidden)`. `permitted` tells whether it may see " \
-      "`path`.\n\n" \
+      "that it names, without tokens, and the other locks as `(hidden)`. `permitted` tells " \
+      "whether it may see `path`.\n\n" \
       "- Statistics begin at `since_ms`, with the leader's term. `wait_ms` includes current waits.\n" \
       "- `complete` is false while holders may be missing.\n" \
       "- `absent_waiters` have a place in the queue, but their calls have not reached this server.\n" \
