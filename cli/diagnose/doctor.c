@@ -265,7 +265,7 @@ static void report_obsolete(struct findings *f, const struct options *o,
                  "files or settings");
     buf_put_u8(&to_do, '\0');
     findings_add(f, FINDING_WARN, "address", (const char *) to_do.ptr,
-                 "%s is no longer the address of a member of this cluster", address);
+                 "%s is not the address of a member of this cluster", address);
     buf_fini(&to_do);
 }
 

@@ -193,7 +193,7 @@ def doctor_tells_a_removed_server_from_one_that_is_down() -> None:
     gone = next(i for i in IDS if i not in servers)
     wait_for(lambda: "member remove" in doctor(), "doctor suggests to remove it")
     same(command("member", "remove", str(gone))[0], 0, "tidelock member remove")
-    wait_for(lambda: clients[gone] + " is no longer the address of a member" in doctor(),
+    wait_for(lambda: clients[gone] + " is not the address of a member" in doctor(),
              "doctor reports the obsolete address")
     text = doctor()
     assert "obsolete address from --servers" in text and "member remove" not in text, text

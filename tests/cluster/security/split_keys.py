@@ -31,7 +31,7 @@ def status_fails_and_names_the_server_that_rejects_the_key() -> None:
 @rule
 def doctor_reports_an_urgent_problem() -> None:
     status, text = cluster.cli("doctor", "--servers", both, user="operator")
-    same((status, SPLIT in text, "all servers respond" in text, "no longer the address" in text),
+    same((status, SPLIT in text, "all servers respond" in text, "not the address" in text),
          (2, True, False, False), text)
 
 
