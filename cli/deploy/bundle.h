@@ -46,6 +46,7 @@ enum { HOST_BUNDLE_VALUE_MAX = 8192 };
     X(rebuild, "rebuild", false)                                                           \
     X(rebuild_id, "rebuild-id", false)                                                     \
     X(rebuild_on, "rebuild-on", false)                                                     \
+    X(rebuild_hosts, "rebuild-hosts", false)                                               \
     X(rebuild_from, "rebuild-from", false)                                                 \
     X(rebuild_flags, "rebuild-flags", false)                                               \
     X(cluster, "cluster", true)                                                            \

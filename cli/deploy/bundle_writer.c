@@ -250,6 +250,18 @@ static int put_certificate(struct buf *text, const struct deploy_dir *d, const c
 
 /* --- bundles --- */
 
+/* Without these settings, host_bundle_parse() would take the text for a damaged bundle. */
+static int check_required(const struct deploy_dir *d, const char *host, struct bytes text)
+{
+    const bool has_tls = bytes_equal(settings_find(text, "tls"), BYTES_LIT(HOST_PEM));
+
+    if (has_tls && settings_find(text, "backups").len > 0) return CLI_OK;
+    return report_usage(
+        d->o->command,
+        "`deploy` needs the setting `%s`; correct %s/" DIRECTORY_COMMON " or %s/%s.conf",
+        has_tls ? "backups = DIR" : "tls = " HOST_PEM, d->path, d->path, host);
+}
+
 static int check_bundle(const struct deploy_dir *d, const char *host, struct bytes text)
 {
     struct host_bundle *b = mem_zalloc(sizeof *b);
@@ -272,6 +284,7 @@ static int put_bundle(struct buf *text, const struct deploy_dir *d, const char *
         "# Tidelock bundle. Keep it secret: it gives full access to the cluster.\n"
         "# `tidelock deploy` overwrites it. Change cluster.conf or HOST.conf instead.\n");
     if (status == CLI_OK) status = put_settings(text, d, host, false);
+    if (status == CLI_OK) status = check_required(d, host, buf_bytes(text));
     if (extras != NULL) {
         buf_put_bytes_raw(text, strcmp(host, extras->first_host) == 0 ? extras->of_first
                                                                       : extras->of_others);

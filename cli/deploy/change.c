@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "cli/backup/choice.h"
 #include "cli/commands.h"
@@ -124,12 +123,29 @@ int command_deploy_ca(const struct options *o)
 
 /* --- deploy add, replace and remove --- */
 
+/* A host can have a name and an address, or addresses in its settings. */
+static int expect_unused_peer(const struct options *o, const char *host)
+{
+    char peer[SERVER_TEXT_MAX], other[SERVER_TEXT_MAX];
+
+    directory_peer_of(&dir, host, peer);
+    for (size_t i = 0; i < dir.count && directory_find(&dir, host) == NULL; i++) {
+        directory_peer_of(&dir, dir.hosts[i], other);
+        if (!item_is_among(bytes_str(peer), bytes_str(other))) continue;
+        report_note(o->command, "%s is already the address of the host %s; name a new host",
+                    peer, dir.hosts[i]);
+        return CLI_CONFLICT;
+    }
+    return CLI_OK;
+}
+
 static int add_host(const struct options *o, const char *host, struct buf *settings)
 {
     char peer[SERVER_TEXT_MAX], why[SERVERS_WHY_MAX];
     struct servers servers;
-    int status = CLI_OK;
+    int status = expect_unused_peer(o, host);
 
+    if (status != CLI_OK) return status;
     if (options_given(o, FLAG_SERVERS) && directory_find(&dir, host) == NULL) {
         if (servers_parse_why(o->servers, &servers, why) != 0)
             return report_usage(o->command, "--servers: %s", why);
@@ -179,7 +195,7 @@ static void put_replaced_by(struct buf *settings, const char *host)
 {
     struct buf peers = { 0 };
 
-    if (host != NULL && directory_put_setting(&peers, &dir, host, "replaces"))
+    if (directory_put_setting(&peers, &dir, host, "replaces"))
         buf_printf(settings, ", %.*s", PRINTED(buf_bytes(&peers)));
     buf_fini(&peers);
 }
@@ -193,12 +209,34 @@ static int replace_host(const struct options *o, const char *old, const char *fr
     directory_peer_of(&dir, directory_find(&dir, old), peer);
     buf_printf(&settings, "replaces = %s", peer);
     put_replaced_by(&settings, directory_find(&dir, old));
-    put_replaced_by(&settings, directory_find(&dir, fresh));
     buf_put_u8(&settings, '\n');
     const int status = add_host(o, fresh, &settings);
 
     buf_fini(&settings);
     return status == CLI_OK ? remove_host(old) : status;
+}
+
+/* Only a repetition of the command may name a host that is already listed. */
+static int expect_replacement(const struct options *o, const char *old, const char *fresh)
+{
+    const char *listed = directory_find(&dir, fresh), *known = directory_find(&dir, old);
+    char peer[SERVER_TEXT_MAX];
+    struct buf peers = { 0 };
+
+    if (known == NULL && (listed == NULL || !was_removed(o, old)))
+        return report_unknown(o, old);
+    if (listed == NULL) return CLI_OK;
+    directory_peer_of(&dir, known != NULL ? known : old, peer);
+    (void) directory_put_setting(&peers, &dir, listed, "replaces");
+    const bool is_repeated = item_is_among(bytes_str(peer), buf_bytes(&peers));
+
+    buf_fini(&peers);
+    if (is_repeated) return CLI_OK;
+    report_note(o->command,
+                "%s is already a host of this cluster; nothing was changed. Name a new "
+                "host, or run `tidelock deploy remove %s %s`",
+                listed, dir.path, old);
+    return CLI_CONFLICT;
 }
 
 int command_deploy_replace(const struct options *o)
@@ -207,12 +245,12 @@ int command_deploy_replace(const struct options *o)
     int status = open_directory(o);
 
     if (status != CLI_OK) return status;
-    if (strcasecmp(old, fresh) == 0)
+    if (host_is_same(old, fresh))
         return report_usage(o->command,
                             "to rebuild a host at its address, install its bundle");
-    if (directory_find(&dir, old) != NULL) status = replace_host(o, old, fresh);
-    else if (!was_removed(o, old) || directory_find(&dir, fresh) == NULL)
-        status = report_unknown(o, old);
+    status = expect_replacement(o, old, fresh);
+    if (status == CLI_OK && directory_find(&dir, old) != NULL)
+        status = replace_host(o, old, fresh);
     if (status == CLI_OK) status = write_bundles();
     if (status != CLI_OK) return status;
     return print_new(
@@ -268,7 +306,7 @@ int command_deploy_remove(const struct options *o)
 static bool is_listed(const struct options *o, const char *host)
 {
     for (size_t i = 1; i < o->words_count; i++) {
-        if (strcasecmp(o->words[i], host) == 0) return true;
+        if (host_is_same(o->words[i], host)) return true;
     }
     return false;
 }
@@ -278,6 +316,8 @@ static int set_hosts(const struct options *o)
 {
     int status = CLI_OK;
 
+    for (size_t i = 1; i < o->words_count && status == CLI_OK; i++)
+        status = host_list_check(o, i);
     for (size_t i = 1; i < o->words_count && status == CLI_OK; i++)
         status = directory_add(&dir, o->words[i], BYTES_LIT(""));
     for (size_t i = dir.count; i-- > 0 && status == CLI_OK;) {
@@ -301,6 +341,15 @@ static void put_flags(struct buf *text, const struct options *o)
     buf_put_u8(text, '\n');
 }
 
+static void put_hosts(struct buf *text, const char *first)
+{
+    buf_printf(text, "rebuild-hosts = %s", first);
+    for (size_t i = 0; i < dir.count; i++) {
+        if (strcmp(dir.hosts[i], first) != 0) buf_printf(text, " %s", dir.hosts[i]);
+    }
+    buf_put_u8(text, '\n');
+}
+
 static int write_rebuild(const struct options *o, const char *kind, const char *first)
 {
     char address[SERVER_TEXT_MAX];
@@ -315,6 +364,7 @@ static int write_rebuild(const struct options *o, const char *kind, const char *
             buf_printf(&texts[i], "rebuild-from = \"%s\"\n", o->text[FLAG_RESTORE_FROM]);
         put_flags(&texts[i], o);
     }
+    put_hosts(&texts[0], first);
     const int status = bundle_write_all(
         &dir, &(struct bundle_extras){ first, buf_bytes(&texts[0]), buf_bytes(&texts[1]) });
 

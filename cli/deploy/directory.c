@@ -64,6 +64,24 @@ int host_name_check(const struct options *o, const char *host)
                         host);
 }
 
+bool host_is_same(const char *a, const char *b)
+{
+    uint8_t x[16], y[16];
+    const size_t len = ip_address_of(a, x);
+
+    return len == 0 ? strcasecmp(a, b) == 0
+                    : ip_address_of(b, y) == len && memcmp(x, y, len) == 0;
+}
+
+int host_list_check(const struct options *o, size_t at)
+{
+    for (size_t i = 1; i < at; i++) {
+        if (host_is_same(o->words[i], o->words[at]))
+            return report_usage(o->command, "the host %s is listed twice", o->words[at]);
+    }
+    return host_name_check(o, o->words[at]);
+}
+
 void host_put_address(struct buf *text, const char *host, int port)
 {
     buf_printf(text, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, port);
@@ -199,7 +217,7 @@ static int read_hosts(struct deploy_dir *d)
 const char *directory_find(const struct deploy_dir *d, const char *host)
 {
     for (size_t i = 0; i < d->count; i++) {
-        if (strcasecmp(d->hosts[i], host) == 0) return d->hosts[i];
+        if (host_is_same(d->hosts[i], host)) return d->hosts[i];
     }
     return NULL;
 }

@@ -47,6 +47,10 @@ bool directory_put_setting(struct buf *value, const struct deploy_dir *d, const 
 void directory_put_peers(struct buf *peers, const struct deploy_dir *d);
 
 int host_name_check(const struct options *o, const char *host);
+/* The hosts are the words after the first. Checks the one at `at`, and that it repeats no earlier one. */
+int host_list_check(const struct options *o, size_t at);
+/* Ignores case, and the spelling of an IP address. */
+bool host_is_same(const char *a, const char *b);
 void host_put_address(struct buf *text, const char *host, int port);
 /* The addresses that a host's server advertises, or did before it was removed. */
 void directory_client_of(const struct deploy_dir *d, const char *host,

@@ -21,16 +21,6 @@
 #include "core/base/os_file.h"
 #include "core/tls/cert_generate.h"
 
-/* The hosts are the words after the first. */
-static int check_host(const struct options *o, size_t at)
-{
-    for (size_t i = 1; i < at; i++) {
-        if (strcasecmp(o->words[i], o->words[at]) == 0)
-            return report_usage(o->command, "the host %s is listed twice", o->words[at]);
-    }
-    return host_name_check(o, o->words[at]);
-}
-
 /* Signals wait until the process exits, so that no temporary file with a key remains. */
 static void block_signals(void)
 {
@@ -53,7 +43,7 @@ static int check_arguments(const struct options *o)
                             ACCESS_NAME_MAX, o->words[0]);
     }
     for (size_t i = 1; i < o->words_count && status == CLI_OK; i++)
-        status = check_host(o, i);
+        status = host_list_check(o, i);
     return status;
 }
 

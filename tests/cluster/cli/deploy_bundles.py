@@ -38,6 +38,7 @@ def mistaken_arguments_create_nothing():
                         (("prod", "*.example"), "not a DNS name"),
                         (("prod", "10.0.0.300"), "not a DNS name"),
                         (("prod", "a", "b", "A"), "listed twice"),
+                        (("prod", "fd00::1", "fd00:0::1"), "listed twice"),
                         (("prod", "0.0.0.0"), "cannot connect"),
                         (("prod", "::1"), "cannot connect"),
                         (("prod", "localhost"), "cannot connect"),
@@ -123,6 +124,7 @@ def an_invalid_setting_changes_no_bundle():
                        ("backup-keep = x", "backup-keep"), ("names = a b", "not a DNS name"),
                        ("backups = /var/lib//tidelock/./b", "must not contain each other"),
                        ("archive = /var/lib/", "must not contain each other"),
+                       ("tls =", "setting `tls = /etc"), ("backups =", "setting `backups = "),
                        ("oops", "db5.conf, line")):
         append("db5.conf", line + "\n")
         append("db4.conf", "# a comment\n")
@@ -140,6 +142,21 @@ def after_a_replacement_no_bundle_can_create_a_cluster():
     assert "db2" not in read("prod/admin.access") + setting("10.0.0.1", "join")
     assert "BEGIN" not in read("prod/db2.example.bundle")
     fails(4, "not a host", "deploy", "replace", "prod", "db7", "db6")
+
+
+@rule
+def a_listed_host_is_not_taken_for_a_new_one():
+    append("db5.conf", "advertise-peer = 10.0.0.5\n")
+    answers("deploy", "update", "prod")
+    before = files()
+    for old, new in (("db4", "db5"), ("db4", "DB6"), ("db4", "fd00:0::3"), ("db2.example", "db4")):
+        fails(CONFLICT, "already a host", "deploy", "replace", "prod", old, new)
+    fails(CONFLICT, "address of the host db5", "deploy", "replace", "prod", "db4", "10.0.0.5")
+    fails(CONFLICT, "address of the host db5", "deploy", "add", "prod", "10.0.0.5")
+    fails(USAGE, "listed twice", "deploy", "restore", "prod", "db4", "db5", "db5")
+    answers("deploy", "add", "prod", "fd00:0::3")
+    answers("deploy", "replace", "prod", "db2.example", "db6")  # a repetition
+    same(files(), before, "the files")
 
 
 @rule
