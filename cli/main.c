@@ -255,7 +255,7 @@ static const struct command commands[] = {
       "write bundles that rebuild the cluster from one surviving server", DEPLOY_RECOVER_HELP,
       FLAG_BIT(SKIP_IDS) | FLAG_BIT(FORCE), 2, 1 + NODES_MAX, false, command_deploy_recover },
     { TOPIC_CLUSTER, "deploy install", "BUNDLE|-", "make this host match its bundle",
-      DEPLOY_INSTALL_HELP, FLAG_BIT(NO_START) | FLAG_BIT(FORCE),
+      DEPLOY_INSTALL_HELP, FLAG_BIT(NO_START) | FLAG_BIT(FORCE) | FLAG_BIT(ACCEPT_LOSS),
       1, 1, false, command_deploy_install },
     { TOPIC_CLUSTER, "transfer", "", "transfer leadership to another server", TRANSFER_HELP,
       FLAG_BIT(NEXT_LEADER), 0, 0, false, command_transfer },

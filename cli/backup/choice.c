@@ -44,6 +44,15 @@ static bool fits(const struct backup_choice *c, const struct catalog_entry *e)
 
 /* --- the other site --- */
 
+static void suggest_older(const struct backup_choice *c, size_t failed)
+{
+    const struct offsite *s = &c->offsite;
+
+    if (!c->needs_offsite || failed + 1 == offsite_count(s)) return;
+    report_note(c->o->command, "to use the previous backup, pass `--from %s/%s`",
+                s->backups, offsite_at(s, failed + 1)->name);
+}
+
 static int download_newest(const struct backup_choice *c, const struct offsite_run *t)
 {
     const struct offsite *s = &c->offsite;
@@ -54,6 +63,7 @@ static int download_newest(const struct backup_choice *c, const struct offsite_r
 
         if (c->target.to_time_ms != 0 && b->time_s * 1000 > c->target.to_time_ms) continue;
         status = offsite_download_backup(s, t, b->name);
+        if (status != 0) suggest_older(c, i);
         const struct catalog_entry e = catalog_examine(s->backups, b->name);
 
         if (fits(c, &e)) break;
@@ -86,12 +96,11 @@ static int choose_local(struct backup_choice *c, const char *folder)
     }
     free(all.at);
     if (c->entry.state != CATALOG_BACKUP) {
-        report_note(
-            c->o->command,
-            "%s has no readable backup of the running cluster from before the target: see "
-            "`tidelock backup list %s`%s",
-            folder, folder,
-            offsite_is_set(&c->offsite) ? "" : ", here and on the other hosts");
+        report_note(c->o->command,
+                    "%s has no readable backup of this cluster from before the target: see "
+                    "`tidelock backup list %s`%s",
+                    folder, folder,
+                    offsite_is_set(&c->offsite) ? "" : ", here and on the other hosts");
         return CLI_NOT_FOUND;
     }
     snprintf(c->path, sizeof c->path, "%.3000s/%s", folder, c->entry.name);

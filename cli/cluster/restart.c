@@ -16,6 +16,7 @@
 #include "cli/common/clock.h"
 #include "cli/commands.h"
 #include "cli/common/interrupt.h"
+#include "cli/common/program.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 
@@ -26,9 +27,10 @@ enum {
     LOOK_MS = 200,
     /* How long to wait for other servers' restarts, unless --timeout is given. */
     TURN_MS = 600000,
-    BACK_MS = 120000, /* The time that the server may take to stop, start and catch up. */
+    BACK_MS = 120000, /* Likewise for the server to start and catch up. */
     /* A message is printed if the wait for the server takes longer than this. */
     NOTE_MS = 10000,
+    UNIT_LOOK_MS = 1000, /* between checks that the new server has not exited */
     COMMAND_LOOK_MS = 20,
     STAGGER_MS = 2000, /* delay per server ID when the disks are full */
     /* The session timeout. It is long because nothing renews the session during the restart. */
@@ -211,9 +213,18 @@ static int run_command(const struct restart *r)
     return CLI_FAILED;
 }
 
+static bool has_exited(const struct restart *r, uint64_t *look_ms)
+{
+    if (has_own_command(r) || clock_now_ms() < *look_ms) return false;
+    *look_ms = clock_now_ms() + UNIT_LOOK_MS;
+    return PROGRAM_RUN("systemctl", "is-active", "--quiet", "tidelockd.service") != 0;
+}
+
 static int await_back(struct restart *r, uint64_t began_ms)
 {
-    const uint64_t until_ms = clock_now_ms() + BACK_MS;
+    const uint64_t wait_ms = options_given(r->o, FLAG_TIMEOUT) ? r->o->timeout_ms : BACK_MS;
+    const uint64_t until_ms = clock_now_ms() + wait_ms;
+    uint64_t look_ms = clock_now_ms() + UNIT_LOOK_MS;
     char name[SERVER_TEXT_MAX];
     struct probe p = { 0 };
     uint64_t note_ms = clock_now_ms() + NOTE_MS;
@@ -230,9 +241,10 @@ static int await_back(struct restart *r, uint64_t began_ms)
                    p.node, p.version);
             return CLI_OK;
         }
+        if (!answers && has_exited(r, &look_ms)) break;
         if (clock_now_ms() >= note_ms) {
             report_note(r->o->command, "waiting up to %d s for %s to start and catch up",
-                        BACK_MS / 1000, name);
+                        (int) (wait_ms / 1000), name);
             note_ms = UINT64_MAX;
         }
         usleep(LOOK_MS * 1000);

@@ -82,7 +82,7 @@
     X(RESTORE_FROM, "from", "FILE", TEXT, 0, 0,                                             \
       "the backup's full path on the first host (default: the newest backup)")              \
     X(ACCEPT_LOSS, "accept-loss", NULL, SWITCH, 0, 0,                                       \
-      "continue if the archive is missing, damaged or has a gap")                           \
+      "continue although later writes are lost, as with an incomplete archive")             \
     X(RESTORE_KEYS, "keys", "N,...|all", TEXT, 0, 0,                                        \
       "also restore these keys, although they were revoked")                                \
     X(BACKUP_EVERY, "every", "MS", NUMBER, 1000, 366 * 86400000ull,                         \

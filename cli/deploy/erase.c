@@ -8,10 +8,10 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/common/program.h"
 #include "cli/common/report.h"
 #include "cli/deploy/host.h"
 #include "cli/deploy/members.h"
-#include "cli/deploy/program.h"
 #include "cli/deploy/settings.h"
 #include "core/base/os_file.h"
 

@@ -57,9 +57,9 @@
     "server like `tidelock restart`.\n"                                                     \
     "\n"                                                                                    \
     "The command is safe to interrupt and to repeat. It exits with status 5 rather than\n"  \
-    "discard settings that were edited on the host, use another cluster's data, or create\n"\
-    "an empty cluster beside that cluster's backups. It waits for the server and the\n"     \
-    "other hosts for ten minutes, or for --timeout."
+    "discard settings that were edited on the host or writes that a rebuilt cluster lacks,\n"\
+    "use another cluster's data, or create an empty cluster beside that cluster's backups.\n"\
+    "It waits for the server and the other hosts for ten minutes, or for --timeout."
 
 /* clang-format on */
 

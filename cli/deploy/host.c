@@ -7,8 +7,8 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/interrupt.h"
+#include "cli/common/program.h"
 #include "cli/common/report.h"
-#include "cli/deploy/program.h"
 #include "core/base/text.h"
 
 enum { PROBE_MS = 3000 };

@@ -1,17 +1,24 @@
 #include "cli/deploy/host_data.h"
 
+#include <dirent.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/auth/text_file.h"
 #include "cli/backup/choice.h"
 #include "cli/common/report.h"
+#include "cli/deploy/rebuild_point.h"
 #include "cli/deploy/settings.h"
+#include "core/base/os_file.h"
 #include "core/base/text.h"
 
 #define RECORD         HOST_ETC "/rebuilt"
 #define RESTORE_CONFIG HOST_ETC "/restore.conf"
+/* In the data directory. A restore fills it before the old data is moved. */
+#define RESTORING "restoring"
 
 enum { WORDS_MAX = 24 };
 
@@ -36,7 +43,8 @@ static bool find_cluster(const char *addresses, struct buf *why)
 
         if (responds && p.leader != 0) return true;
         if (why != NULL)
-            buf_printf(why, "\n  %s: %s", text, responds ? "no leader" : p.why);
+            buf_printf(why, "%s%s: %s", why->len > 0 ? "; " : "", text,
+                       responds ? "no leader" : p.why);
     }
     return false;
 }
@@ -52,10 +60,11 @@ static int expect_cluster(const struct host *h, const char *addresses, bool wait
     if (!found) {
         report_note(
             h->o.command,
-            "this server cannot join, because no host with a leader accepts it. After a "
-            "TLS error, check that the bundle is from the current CA. If all hosts were "
+            "this server cannot join, because no host with a leader accepts it (%.*s). "
+            "After a TLS error, check that the bundle is from the current CA. If all hosts "
+            "were "
             "lost, run `tidelock deploy restore`. If the cluster was never created, "
-            "begin again with `tidelock deploy new` and all its hosts.%.*s",
+            "begin again with `tidelock deploy new` and all its hosts",
             PRINTED(why));
     }
     buf_fini(&why);
@@ -156,12 +165,45 @@ static void begin_words(struct words *w, const struct host *h, const char *confi
         add_word(w, flag);
 }
 
-static int set_aside(const struct host *h)
+static int refuse_later_writes(const struct host *h)
 {
-    const int status = host_stop_server(h);
+    const struct host_bundle *b = &h->bundle;
 
-    if (status != CLI_OK || !host_has_data(h)) return status;
-    return HOST_RUN_SERVER(h, "set-aside", "--data", h->bundle.data);
+    report_note(
+        h->o.command,
+        "this host has writes that the rebuilt cluster would lack; its data was not "
+        "changed. To keep them, run `systemctl stop tidelockd` on all hosts, and "
+        "then `tidelock deploy recover %s %s`. To discard them, repeat this command "
+        "with --accept-loss",
+        b->cluster, b->host[0] != '\0' ? b->host : "THIS_HOST");
+    return CLI_CONFLICT;
+}
+
+static bool guards_data(const struct host *h)
+{
+    return host_has_data(h) && !options_given(&h->o, FLAG_ACCEPT_LOSS);
+}
+
+static int set_aside(const struct host *h, uint64_t point)
+{
+    char zxid[24];
+    int status = host_stop_server(h);
+
+    if (status != CLI_OK) return status;
+    if (point == REBUILD_POINT_ANY || !guards_data(h))
+        return HOST_RUN_SERVER(h, "set-aside", "--data", h->bundle.data);
+    snprintf(zxid, sizeof zxid, "%" PRIu64, point);
+    status = HOST_RUN_SERVER(h, "set-aside", "--data", h->bundle.data, "--max-zxid", zxid);
+    return status == HOST_HAS_LATER_WRITES ? refuse_later_writes(h) : status;
+}
+
+static int join(const struct host *h)
+{
+    uint64_t point = REBUILD_POINT_ANY;
+    int status = expect_cluster(h, h->bundle.rebuild_on, true);
+
+    if (status == CLI_OK && guards_data(h)) status = rebuild_point_fetch(h, &point);
+    return status == CLI_OK ? set_aside(h, point) : status;
 }
 
 static struct replay_ask target_of(const struct words *w)
@@ -194,7 +236,85 @@ static int write_restore_config(const struct host *h)
     return status;
 }
 
-static int restore(const struct host *h)
+/* It gets the owner of the data directory, which `tidelockd restore` gives to the files. */
+static int make_staging(const struct host *h, const char *staging)
+{
+    struct stat data;
+
+    os_remove_tree(staging);
+    return stat(h->bundle.data, &data) == 0 && mkdir(staging, 0700) == 0 &&
+                   lchown(staging, data.st_uid, data.st_gid) == 0
+               ? CLI_OK
+               : file_fail(&h->o, "create", staging);
+}
+
+static bool move_up(const char *staging, const char *data, const char *name)
+{
+    return rename(path_of(staging, name, "").text, path_of(data, name, "").text) == 0;
+}
+
+/* The identity comes last, because no server starts from files without one. */
+static int publish_staging(const struct host *h, const char *staging)
+{
+    const char *data = h->bundle.data;
+    struct dirent **files;
+    const int count = scandir(staging, &files, NULL, NULL);
+    bool moved = count >= 0;
+
+    for (int i = 0; i < count; i++) {
+        if (moved && !word_is_among(files[i]->d_name, ". .. lock identity"))
+            moved = move_up(staging, data, files[i]->d_name);
+        free(files[i]);
+    }
+    if (count >= 0) free(files);
+    return moved && os_sync_folder(data) && move_up(staging, data, "identity") &&
+                   os_sync_folder(data)
+               ? CLI_OK
+               : file_fail(&h->o, "move the files of", staging);
+}
+
+static void put_restore_command(struct buf *text, const struct host_bundle *b,
+                                struct bytes first)
+{
+    buf_printf(text, "tidelock deploy restore %s %.*s", b->cluster, PRINTED(first));
+    for (struct bytes rest = bytes_str(b->rebuild_hosts); rest.len > 0;) {
+        const struct bytes host = bytes_cut(&rest, ' ');
+
+        if (!bytes_equal(host, first)) buf_printf(text, " %.*s", PRINTED(host));
+    }
+    for (struct bytes rest = bytes_str(b->rebuild_flags); rest.len > 0;) {
+        const struct bytes word = bytes_cut(&rest, ',');
+
+        if (bytes_equal(word, BYTES_LIT("--force-new-cluster")))
+            buf_put_text(text, " --force");
+        else
+            buf_printf(text, memchr(word.ptr, ' ', word.len) ? " '%.*s'" : " %.*s",
+                       PRINTED(word));
+    }
+}
+
+/* Unless they share a directory, the hosts have different backups and archives. */
+static void report_not_restored(const struct host *h)
+{
+    const struct host_bundle *b = &h->bundle;
+    struct bytes others = bytes_str(b->rebuild_hosts);
+
+    report_note(h->o.command,
+                "the cluster was not restored. To choose another backup or to "
+                "pass a flag, run `tidelock deploy restore` again");
+    (void) bytes_cut(&others, ' ');
+    while (others.len > 0 && b->rebuild_from[0] == '\0' && strcmp(b->shared, "yes") != 0) {
+        const struct bytes host = bytes_cut(&others, ' ');
+        struct buf command = { 0 };
+
+        put_restore_command(&command, b, host);
+        report_note(h->o.command, "to use the backups of %.*s, run `%.*s`", PRINTED(host),
+                    PRINTED(buf_bytes(&command)));
+        buf_fini(&command);
+    }
+}
+
+static int restore_into(const struct host *h, const char *staging)
 {
     const struct host_bundle *b = &h->bundle;
     static struct backup_choice c;
@@ -207,20 +327,32 @@ static int restore(const struct host *h)
     int status =
         backup_choose(&c, b->rebuild_from[0] != '\0' ? b->rebuild_from : b->backups);
 
+    add_word(&w, "--data");
+    add_word(&w, staging);
     add_word(&w, "--from");
     add_word(&w, c.path);
     offsite_fini(&c.offsite);
     if (status == CLI_OK && access(c.path, R_OK) != 0)
         status = file_fail(&h->o, "read", c.path);
     if (status == CLI_OK) status = write_restore_config(h);
-    if (status == CLI_OK) status = set_aside(h);
+    if (status == CLI_OK) status = host_stop_server(h); /* which completes the archive */
+    if (status == CLI_OK) status = make_staging(h, staging);
     if (status == CLI_OK) status = host_run_server(h, w.at);
     (void) unlink(RESTORE_CONFIG);
-    if (status != CLI_OK) {
-        report_note(h->o.command,
-                    "the cluster was not restored. To choose another backup or "
-                    "to pass a flag, run `tidelock deploy restore` again");
-    }
+    if (status != CLI_OK) report_not_restored(h);
+    return status;
+}
+
+static int restore(const struct host *h)
+{
+    const struct file_path staging = path_of(h->bundle.data, RESTORING, "");
+    uint64_t point;
+    int status = restore_into(h, staging.text);
+
+    if (status == CLI_OK) status = rebuild_point_read(h, staging.text, &point);
+    if (status == CLI_OK) status = set_aside(h, point);
+    if (status == CLI_OK) status = publish_staging(h, staging.text);
+    os_remove_tree(staging.text);
     return status;
 }
 
@@ -248,11 +380,7 @@ static int carry_out(const struct host *h, const char *config)
 {
     const struct host_bundle *b = &h->bundle;
 
-    if (strcmp(b->rebuild, "join") == 0) {
-        const int status = expect_cluster(h, b->rebuild_on, true);
-
-        return status == CLI_OK ? set_aside(h) : status;
-    }
+    if (strcmp(b->rebuild, "join") == 0) return join(h);
     if (find_cluster(b->join, NULL)) return refuse_running(h);
     return strcmp(b->rebuild, "recover") == 0 ? recover(h, config) : restore(h);
 }

@@ -3,7 +3,8 @@
  * A bundle with `rebuild` asks for a restore or a recovery on one host (`rebuild-on`), and for the
  * others to join it. Each host records the request that it has carried out, so repeating the
  * installation repeats no restore. Data is moved aside, never deleted, and never while its cluster
- * has a leader. */
+ * has a leader. Nor is data moved if it has writes that the rebuilt cluster lacks, unless the
+ * operator has chosen that loss (rebuild_point.h). */
 #ifndef CLI_DEPLOY_HOST_DATA_H
 #define CLI_DEPLOY_HOST_DATA_H
 

@@ -15,11 +15,14 @@
 #include "cli/deploy/host_ca.h"
 #include "cli/deploy/host_contents.h"
 #include "cli/deploy/host_data.h"
+#include "cli/deploy/nodes.h"
 #include "cli/deploy/settings.h"
+#include "core/access/closed.h"
 #include "core/base/os_file.h"
 #include "core/tls/cert_generate.h"
 
-#define STAGED ".new"
+#define STAGED   ".new"
+#define PREVIOUS ".previous"
 
 enum {
     PUBLIC = 0644,
@@ -41,6 +44,7 @@ struct install {
     const struct host_bundle *bundle;
     uid_t uid;
     gid_t gid;
+    bool keeps_previous;
     struct host_file *files; /* the configuration is the last */
     size_t count, extras;    /* those from HOST_FILES are the first */
 };
@@ -80,6 +84,12 @@ static void list_files(struct install *in)
     host_put_timer_dropin(add_file(in, HOST_TIMER_DROPIN, PUBLIC, false), b);
     host_put_server_dropin(add_file(in, HOST_SERVER_DROPIN, PUBLIC, true), b);
     host_put_config(add_file(in, HOST_CONFIG, PUBLIC, true), b);
+}
+
+static void free_files(struct install *in)
+{
+    for (size_t i = 0; i < in->count; i++) tls_wipe(&in->files[i].content);
+    free(in->files);
 }
 
 /* --- what is there already --- */
@@ -164,6 +174,42 @@ static int check_data(const struct install *in)
     return CLI_CONFLICT;
 }
 
+/* --check-config cannot read the state of a running server. With `tls`, the default is closed. */
+static int check_access(const struct install *in)
+{
+    const struct bytes access = settings_find(buf_bytes(&in->bundle->config), "access");
+    struct buf mode = { 0 };
+    struct probe p;
+
+    if (access.len == 0 || bytes_equal(access, BYTES_LIT("closed")) ||
+        in->bundle->rebuild[0] != '\0' || !host_probe(in->host, &p))
+        return CLI_OK;
+    const bool is_closed = nodes_peek(in->o, CLOSED_NODE, &mode) &&
+                           !bytes_equal(buf_bytes(&mode), BYTES_LIT(CLOSED_NO));
+
+    buf_fini(&mode);
+    if (!is_closed) return CLI_OK;
+    return report_usage(
+        in->o->command,
+        "this cluster is closed, so the server would not start with `access "
+        "= %.*s`" NOT_CHANGED ". Set `access = closed`, and run `tidelock "
+        "deploy update`. To open the cluster, first run " CLOSED_HOW_TO_OPEN,
+        PRINTED(access));
+}
+
+/* The previous settings would not fit data that is moved or rebuilt. */
+static bool keeps_data(const struct install *in)
+{
+    struct buf config = { 0 };
+    const bool is_same =
+        in->bundle->rebuild[0] == '\0' &&
+        file_read_if_exists(in->o, HOST_CONFIG, &config) == CLI_OK &&
+        bytes_equal(settings_find(buf_bytes(&config), "data"), bytes_str(in->bundle->data));
+
+    buf_fini(&config);
+    return is_same;
+}
+
 /* --- directories --- */
 
 /* A new file system contains lost+found. */
@@ -230,12 +276,17 @@ static int make_directories(const struct install *in)
 
 /* --- files --- */
 
-static struct file_path staged(const struct host_file *f)
+static struct file_path with_suffix(const struct host_file *f, const char *suffix)
 {
     struct file_path p;
 
-    snprintf(p.text, sizeof p.text, "%.4000s" STAGED, f->path.text);
+    snprintf(p.text, sizeof p.text, "%.4000s%.16s", f->path.text, suffix);
     return p;
+}
+
+static struct file_path staged(const struct host_file *f)
+{
+    return with_suffix(f, STAGED);
 }
 
 static int stage(const struct install *in, const struct host_file *f)
@@ -286,6 +337,9 @@ static int publish(const struct install *in, const struct host_file *f)
     const int status = f->is_for_server ? host_mark_unfinished(in->host) : CLI_OK;
 
     if (status != CLI_OK) return status;
+    /* An existing link is older, and stays. The other hosts may no longer trust an old key. */
+    if (in->keeps_previous && f->is_for_server && f->mode != PRIVATE)
+        (void) link(f->path.text, with_suffix(f, PREVIOUS).text);
     return rename(staged(f).text, f->path.text) == 0 && os_sync_folder_of(f->path.text)
                ? CLI_OK
                : file_fail(in->o, "create", f->path.text);
@@ -311,7 +365,9 @@ static int install_files(const struct install *in)
 
     if (status == CLI_OK) status = host_ca_check(in->host, &replaces_ca);
     if (status == CLI_OK) status = check_data(in);
+    if (status == CLI_OK) status = check_access(in);
     if (status == CLI_OK) status = stage_all(in);
+    if (status == CLI_OK && !keeps_data(in)) host_files_commit(in->host);
     if (status == CLI_OK && replaces_ca) status = host_ca_advance(in->host);
     for (size_t i = 0; i + 1 < in->count && status == CLI_OK; i++)
         status = publish(in, &in->files[i]);
@@ -335,14 +391,40 @@ int host_files_install(const struct host *h)
                           .bundle = &h->bundle,
                           .uid = account->pw_uid,
                           .gid = account->pw_gid };
+    struct probe p;
 
+    in.keeps_previous = keeps_data(&in) && host_probe(h, &p);
     list_files(&in);
     const int status = install_files(&in);
 
-    for (size_t i = 0; i < in.count; i++) {
-        (void) unlink(staged(&in.files[i]).text);
-        tls_wipe(&in.files[i].content);
-    }
-    free(in.files);
+    for (size_t i = 0; i < in.count; i++) (void) unlink(staged(&in.files[i]).text);
+    free_files(&in);
     return status;
+}
+
+static bool settle_previous(const struct host *h, bool reverts)
+{
+    struct install in = { .bundle = &h->bundle };
+    bool found = false;
+
+    list_files(&in);
+    for (const struct host_file *f = in.files; f < in.files + in.count; f++) {
+        const struct file_path previous = with_suffix(f, PREVIOUS);
+
+        if (reverts && rename(previous.text, f->path.text) == 0) found = true;
+        (void) unlink(previous.text);
+        if (found) (void) os_sync_folder_of(f->path.text);
+    }
+    free_files(&in);
+    return found;
+}
+
+bool host_files_revert(const struct host *h)
+{
+    return settle_previous(h, true);
+}
+
+void host_files_commit(const struct host *h)
+{
+    (void) settle_previous(h, false);
 }

@@ -5,6 +5,7 @@
  * does not wait for initial hosts that are down, and the last host completes the setup. */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,12 +20,13 @@
 #include "cli/common/clock.h"
 #include "cli/common/fields.h"
 #include "cli/common/interrupt.h"
+#include "cli/common/program.h"
 #include "cli/common/report.h"
 #include "cli/deploy/first_admin.h"
 #include "cli/deploy/host_data.h"
 #include "cli/deploy/host_files.h"
 #include "cli/deploy/members.h"
-#include "cli/deploy/program.h"
+#include "cli/deploy/rebuild_point.h"
 #include "core/base/os_file.h"
 #include "core/base/text.h"
 #include "core/tls/cert_generate.h"
@@ -35,7 +37,8 @@ enum {
     ELECTION_MS =
         3000,        /* a server without a leader for this long is not in a mere election */
     CHECK_MS = 1000, /* between checks of the unit and of the other hosts */
-    REPORT_MS = 3000, /* until the server has looked at its files again (boot_check.h) */
+    REPORT_MS = 3000,    /* until the server has looked at its files again (boot_check.h) */
+    RETRYING_MS = 10000, /* several of systemd's attempts to start the server */
     BUNDLE_BYTES_MAX = 16 << 20,
 };
 
@@ -153,18 +156,32 @@ static bool is_part_of_quorum(const struct host *h)
     return p.leader != 0 && p.members_count > 1;
 }
 
+static bool has_failed(const struct host *h)
+{
+    return h->has_systemd &&
+           PROGRAM_RUN("systemctl", "is-active", "--quiet", "tidelockd.service") != 0;
+}
+
 static int restart_server(const struct host *h)
 {
+    char timeout[24];
+
     if (!is_part_of_quorum(h)) {
         return PROGRAM_RUN("systemctl", "restart", "tidelockd.service") == 0
                    ? CLI_OK
                    : systemctl_failed(h);
     }
-    const int status = PROGRAM_RUN("/proc/self/exe", "restart", "--servers", h->socket);
+    snprintf(timeout, sizeof timeout, "%" PRIu64, options_number(&h->o, FLAG_TIMEOUT, 0));
+    const int status =
+        PROGRAM_RUN("/proc/self/exe", "restart", "--servers", h->socket,
+                    options_given(&h->o, FLAG_TIMEOUT) ? "--timeout" : NULL, timeout);
 
     if (status == CLI_OK) return CLI_OK;
-    report_note(h->o.command, "the files are installed, but the restart did not succeed; "
-                              "repeat this command when the other servers are healthy");
+    report_note(h->o.command, "%s",
+                has_failed(h) ? "the server did not start; " SEE_LOG
+                              : "the files are installed, but the restart did not succeed; "
+                                "repeat this command when `tidelock status` shows healthy "
+                                "servers");
     return status > 0 ? status : CLI_FAILED;
 }
 
@@ -232,12 +249,6 @@ static bool find_absent(const struct host *h, struct buf *absent)
     return absent->len > 0;
 }
 
-static bool has_failed(const struct host *h)
-{
-    return h->has_systemd &&
-           PROGRAM_RUN("systemctl", "is-active", "--quiet", "tidelockd.service") != 0;
-}
-
 static int report_no_leader(const struct host *h)
 {
     if (interrupt_came() != 0) return CLI_FAILED;
@@ -272,6 +283,38 @@ static int await_leader(const struct host *h, struct buf *absent)
         check_ms = clock_now_ms() + CHECK_MS;
     }
     return CLI_OK;
+}
+
+/* While systemd retries a start, the unit is active for moments. */
+static bool stays_down(const struct host *h)
+{
+    const uint64_t until_ms = clock_now_ms() + RETRYING_MS;
+    struct probe p;
+
+    while (h->has_systemd && interrupt_came() == 0 && !host_probe(h, &p) &&
+           clock_now_ms() < until_ms) {
+        if (has_failed(h)) return true;
+        usleep(HOST_POLL_US);
+    }
+    return false;
+}
+
+/* Nobody else would start a server that has exited because of its new settings. */
+static void revert_settings(const struct host *h)
+{
+    struct buf absent = { 0 };
+
+    if (!host_files_revert(h) || enable_units(h) != CLI_OK ||
+        PROGRAM_RUN("systemctl", "restart", "tidelockd.service") != 0)
+        return;
+    (void) unlink(HOST_UNFINISHED);
+    if (await_leader(h, &absent) == CLI_OK) {
+        report_note(
+            h->o.command,
+            "the server runs with its previous settings again. Correct the new "
+            "ones, and run `tidelock deploy update`, before you install any bundle");
+    }
+    buf_fini(&absent);
 }
 
 static int await_vote(const struct host *h)
@@ -357,6 +400,7 @@ static int complete_cluster(const struct host *h)
     const struct host_bundle *b = &h->bundle;
     int status = b->administrator[0] != '\0' ? create_administrator(h) : CLI_OK;
 
+    if (status == CLI_OK) status = rebuild_point_publish(h);
     if (status == CLI_OK) status = await_vote(h);
     if (status == CLI_OK) status = remove_replaced(h);
     return status == CLI_OK ? take_backup(h) : status;
@@ -395,6 +439,8 @@ static int run_server(struct host *h)
     int status = start_server(h);
 
     if (status == CLI_OK) status = await_leader(h, &absent);
+    if (status == CLI_OK) host_files_commit(h);
+    else if (stays_down(h)) revert_settings(h);
     h->o.timeout_ms = (uint32_t) options_number(&h->o, FLAG_TIMEOUT, LEADER_MS);
     h->o.given |= FLAG_BIT(TIMEOUT); /* so that requests wait for an election */
     if (status == CLI_OK && absent.len == 0) status = complete_cluster(h);

@@ -13,6 +13,10 @@
 
 /* This variable tells `tidelockd restore` and `recover` that the installer starts the server next. */
 #define HOST_INSTALLING "TIDELOCK_INSTALLING"
+/* They then write this file in the data directory, with the zxid of the last transaction that they kept. */
+#define HOST_REBUILT_AT "identity.rebuilt-at"
+/* The exit status of `tidelockd set-aside --max-zxid N` if the server has later writes. */
+#define HOST_HAS_LATER_WRITES 5
 
 #define HOST_SYSTEMD       "/run/systemd/system" /* exists if systemd runs */
 #define HOST_UNITS         "/etc/systemd/system"

@@ -301,6 +301,19 @@ static int write_log(struct recovery *r, uint64_t round)
     return 0;
 }
 
+/* A repetition keeps the first point, because the zxid has leaped since. */
+static int write_point(struct recovery *r)
+{
+    char zxid[24];
+
+    if (!recover_is_unattended() || r->resumes ||
+        (marker_exists(r->dir.path, MARKER_UNCONFIRMED) &&
+         marker_exists(r->dir.path, HOST_REBUILT_AT)))
+        return 0;
+    snprintf(zxid, sizeof zxid, "%llu", (unsigned long long) r->machine.zxid);
+    return marker_write(r->dir.path, HOST_REBUILT_AT, bytes_str(zxid), r->why);
+}
+
 /* After a second recovery in a row, the roster no longer has the former members. */
 static int write_markers(struct recovery *r)
 {
@@ -348,6 +361,7 @@ static int begin_anew(struct recovery *r)
         code = identity_keep(&r->dir.identity, r->roster.number, r->why);
     }
     if (code == 0) code = identity_recovering(&r->dir.identity, r->why);
+    if (code == 0) code = write_point(r);
     if (code == 0) code = write_markers(r);
     if (code == 0) code = write_state(r);
     if (code == 0) code = put_log_away(r);

@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
+#include "core/base/host_paths.h"
+#include "core/offline/later_writes.h"
 #include "core/server/setup/datadir.h"
 
 enum { EXIT_USAGE = 2 };
@@ -60,6 +62,22 @@ static int run(const char *data)
     return EXIT_SUCCESS;
 }
 
+/* For `tidelock deploy install`, which explains a refusal. */
+static int run_up_to(const char *data, const char *zxid)
+{
+    char why[CONFIG_WHY_MAX];
+    struct datadir d;
+
+    if (datadir_lock(&d, data, why) != 0) {
+        fprintf(stderr, "tidelockd: set-aside: %s\n", why);
+        return EXIT_FAILURE;
+    }
+    const bool has_later = later_writes_exist(&d, strtoull(zxid, NULL, 10));
+
+    datadir_close(&d);
+    return has_later ? HOST_HAS_LATER_WRITES : run(data);
+}
+
 static int run_configured(int argc, char **argv)
 {
     struct config *c = mem_zalloc(sizeof *c);
@@ -77,7 +95,11 @@ int set_aside_command(int argc, char **argv)
 {
     if (argc < 3 || strcmp(argv[2], "--help") == 0 || strcmp(argv[2], "-h") == 0)
         return usage();
-    if (argc == 4 && strcmp(argv[2], "--data") == 0 && strlen(argv[3]) < CONFIG_PATH_MAX)
-        return run(argv[3]);
+    const bool has_data =
+        argc >= 4 && strcmp(argv[2], "--data") == 0 && strlen(argv[3]) < CONFIG_PATH_MAX;
+
+    if (has_data && argc == 4) return run(argv[3]);
+    if (has_data && argc == 6 && strcmp(argv[4], "--max-zxid") == 0)
+        return run_up_to(argv[3], argv[5]);
     return run_configured(argc - 1, argv + 1);
 }

@@ -20,7 +20,7 @@ while [ -z "$stopping" ]; do
     "$@" & server=$!
     wait $server; status=$?
     case " 0 $FINAL " in *" $status "*) break ;; esac
-    [ -n "$stopping" ] || sleep 0.2
+    [ -n "$stopping" ] || { touch "$STATE.waiting"; sleep 0.2; rm "$STATE.waiting"; }
 done
 wait
 rm "$STATE"
@@ -119,8 +119,8 @@ class Unit:
 
 VERBS = {"start": Unit.start, "stop": Unit.stop, "restart": lambda u: u.stop() or u.start(),
          "enable": Unit.enable, "preset": Unit.enable, "disable": Unit.disable,
-         "is-enabled": Unit.is_enabled, "is-active": lambda u: int(not u.is_active()),
-         "daemon-reload": None}
+         "is-enabled": Unit.is_enabled, "daemon-reload": None,
+         "is-active": lambda u: int(not u.is_active() or os.path.exists(u.state + ".waiting"))}
 
 if __name__ == "__main__":
     verb, *names = [word for word in sys.argv[1:] if not word.startswith("-")]

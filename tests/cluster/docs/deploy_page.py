@@ -147,6 +147,22 @@ def the_last_host_completes_the_cluster_without_a_restart():
           "authentication required")
 
 
+def stop_servers(*numbers):
+    for number in numbers:
+        hosts[number].do("systemctl stop tidelockd")
+
+
+@rule
+def a_first_host_without_a_backup_prints_the_command_for_each_other_host():
+    stop_servers(1, 2, 3)
+    own.do("cp -r prod rollback; tidelock deploy restore rollback --to-time '2020-01-31 14:05'")
+    fails(*operator.remote(UPDATE[1].replace("prod/", "rollback/")), 4,
+          "`tidelock deploy restore prod 10.0.0.3 10.0.0.1 10.0.0.2 --to-time '2020-01-31 14:05'`")
+    for host in hosts.values():
+        host.do("systemctl start tidelockd")
+    check_doctor(DOCTOR)
+
+
 @rule
 def the_administrator_creates_users():
     own.do(ADMIN + blocks("security.md", "Create users")[0])
@@ -198,6 +214,33 @@ def doctor_reports_what_a_reboot_would_break():
         hosts[2].do(command)
         doctor_reports(words)
     type_line(UPDATE[2])
+    check_doctor()
+
+
+def install_setting(line):
+    """The script that installs one more setting on the first host."""
+    own.do("rm -rf trial; cp -r prod trial; echo '%s' >>trial/10.0.0.1.conf\n"
+           "tidelock deploy update trial" % line)
+    return operator.remote(UPDATE[1].replace("prod/", "trial/"))
+
+
+@rule
+def a_closed_cluster_rejects_an_open_server_before_the_restart():
+    wait_for(lambda: hosts[1].run("tidelock get /tidelock/access/mode")[0] == 0, "closed", 60)
+    before = hosts[1].do(FILES) + server_process(hosts[1])
+    for mode in "open", "permissive":
+        fails(*install_setting("access = " + mode), USAGE, "this cluster is closed")
+    same(hosts[1].do(FILES) + server_process(hosts[1]), before, "the files and the process")
+
+
+@rule
+def a_server_that_exits_with_new_settings_gets_its_previous_ones_back():
+    """Only the unit's sandbox makes the directory read-only, so the check passes."""
+    files = "cd /etc/tidelock; ls; cat tidelockd.conf"
+    before = hosts[1].do("mkdir -m 777 /srv/sockets; " + files)
+    fails(*install_setting("client = 10.0.0.1:7400, unix:/srv/sockets/client"), 1,
+          "runs with its previous settings")
+    same(hosts[1].do(files), before, "the files")
     check_doctor()
 
 
@@ -348,6 +391,22 @@ def no_empty_cluster_is_created_beside_its_backups():
 
 
 @rule
+def a_host_that_cannot_join_lists_the_hosts_that_it_tried():
+    fails(*operator.remote(UPDATE[1]), 3, "refused; 10.0.0.3:7400: ")
+
+
+@rule
+def a_truncated_upload_is_reported_with_the_previous_backup():
+    previous = own.do("cd /archive/offsite; ls *.backup.age | tail -1").strip()
+    truncated = "/archive/offsite/" + re.sub(r"-\d{4}", "-2099", previous, count=1)
+    own.do("head -c 300 /archive/offsite/%s >%s" % (previous, truncated))
+    steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
+    operator.type(steps[:2])
+    fails(*operator.remote(steps[2]), 1, "`--from %s/%s`" % (DIRECTORY, previous[:-len(".age")]))
+    own.do("rm " + truncated)
+
+
+@rule
 def a_restore_without_the_archive_needs_the_flag():
     own.do("mv /archive/offsite/*.archive.age /archive")
     steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
@@ -388,6 +447,29 @@ def a_lost_quorum_is_recovered_from_the_survivor():
     doctor_reports("install its bundle")
     operator.type([COPY[1], INSTALL[1], UPDATE[3], DOCTOR])
     same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "the data")
+
+
+@rule
+def a_failed_restore_leaves_the_data_in_place():
+    stop_servers(1)
+    own.do(ADMIN + "tidelock set /apps/web/colour newest")
+    stop_servers(2, 3)
+    files = "cd /var/lib/tidelock; ls; cat identity"
+    before = hosts[1].do(files)
+    own.do("tidelock deploy restore prod --to-time $(date -u +%FT%T.%3NZ)")
+    fails(*operator.remote(UPDATE[1]), 1, "before the --to-time target")
+    same(hosts[1].do(files), before, "the data directory")
+
+
+@rule
+def a_host_with_later_writes_does_not_join_a_restored_cluster():
+    """The first host was down during the last write."""
+    operator.type(["tidelock deploy restore prod --skip-ids 9", UPDATE[1]])
+    recover = "tidelock deploy recover prod 10.0.0.2"
+    fails(*operator.remote(UPDATE[2]), CONFLICT, "`%s`" % recover)
+    stop_servers(1)
+    operator.type([recover + " --skip-ids 9", UPDATE[2], UPDATE[1], UPDATE[3]])
+    same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "newest", "the data")
 
 
 @rule
@@ -450,6 +532,23 @@ def an_uploaded_archive_that_ends_before_the_backup_needs_no_flag():
     hosts[3].do("systemctl stop tidelockd; rm /var/lib/tidelock-*/*.archive")
     output = type_line(install)
     assert "restored the cluster" in output and "--id" not in output, output
+
+
+@rule
+def the_first_host_discards_its_own_later_writes_only_if_the_operator_chooses_that():
+    install = UPDATE[3].replace("prod/", "one/")
+    hosts[3].do("systemctl stop tidelockd; cp -a /var/lib/tidelock-archive /root/archive\n"
+                "systemctl start tidelockd")
+    wait_for(lambda: hosts[3].run("tidelock get /")[0] == 0, "the server is back", 60)
+    hosts[3].do("tidelock create /unarchived; systemctl stop tidelockd\n"
+                "rm /var/lib/tidelock-archive/*; cp -a /root/archive/* /var/lib/tidelock-archive")
+    own.do("tidelock deploy restore one --force")
+    for part in "state", "log":  # either one has the write
+        hosts[3].do("mv /var/lib/tidelock/%s /root/part" % part)
+        fails(*operator.remote(install), CONFLICT, "has writes that the rebuilt cluster would lack")
+        hosts[3].do("mv /root/part /var/lib/tidelock/" + part)
+    type_line(install.replace(" - ", " - --accept-loss "))
+    fails(hosts[3], "tidelock get /unarchived", 4, "no_node")
 
 
 def show_logs():

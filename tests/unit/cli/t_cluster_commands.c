@@ -17,7 +17,7 @@ static struct machine_script {
     int tolerates, lookups_held;
     uint64_t signal_ms, command_ms; /* 0: never; at once */
     uint64_t started_ms;
-    bool has_started, config_is_bad;
+    bool has_started, config_is_bad, has_exited;
     struct probe back; /* server 2 after its restart */
 } script;
 
@@ -47,12 +47,15 @@ bool restart_config_is_usable(uint32_t pid, bool by_systemd)
     return !script.config_is_bad;
 }
 
+enum { UNIT_CHECK_PID = 2 };
+
 int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_actions_t *actions,
                  const posix_spawnattr_t *attributes, char *const words[],
                  char *const environment[])
 {
+    *pid = strcmp(words[1], "is-active") == 0 ? UNIT_CHECK_PID : 1;
+    if (*pid == UNIT_CHECK_PID) return 0;
     TRACE("run %.60s;", file);
-    *pid = 1;
     script.has_started = true;
     script.started_ms = elapsed_ms();
     fake.servers[2] = script.back;
@@ -61,7 +64,7 @@ int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_actions_t 
 
 pid_t waitpid(pid_t pid, int *status, int flags)
 {
-    *status = 0;
+    *status = pid == UNIT_CHECK_PID && script.has_exited ? W_EXITCODE(3, 0) : 0;
     return elapsed_ms() >= script.started_ms + script.command_ms ? pid : 0;
 }
 
@@ -261,6 +264,19 @@ a_server_that_stays_away_is_announced_after_10_seconds_and_given_up_after_120(vo
     }
 }
 
+static void the_wait_for_the_server_ends_at_its_exit_or_at_the_given_timeout(void)
+{
+    for (int exits = 0; exits <= 1; exits++) {
+        begin(THREE);
+        give_flag(FLAG_TIMEOUT, "8000");
+        options.timeout_ms = 8000;
+        script.back.node = 0;
+        script.has_exited = exits;
+        IS(run_command(command_restart), CLI_FAILED);
+        IS(elapsed_ms(), exits ? 1000 : 8000);
+    }
+}
+
 static void a_signal_ends_the_wait_for_the_restart_command(void)
 {
     begin(THREE);
@@ -389,6 +405,7 @@ int main(void)
     TEST(a_rejection_is_blamed_only_if_it_hides_the_leader_or_all_other_servers);
     TEST(a_server_is_back_only_if_it_started_after_the_command);
     TEST(a_server_that_stays_away_is_announced_after_10_seconds_and_given_up_after_120);
+    TEST(the_wait_for_the_server_ends_at_its_exit_or_at_the_given_timeout);
     TEST(a_signal_ends_the_wait_for_the_restart_command);
     TEST(each_attempt_takes_at_most_two_seconds_of_the_timeout);
     TEST(a_temporary_error_is_retried_until_the_timeout);

@@ -1,4 +1,4 @@
-#include "cli/deploy/program.h"
+#include "cli/common/program.h"
 
 #include <errno.h>
 #include <spawn.h>

@@ -1,6 +1,6 @@
 /* program.h -- runs another program and waits for it. */
-#ifndef CLI_DEPLOY_PROGRAM_H
-#define CLI_DEPLOY_PROGRAM_H
+#ifndef CLI_COMMON_PROGRAM_H
+#define CLI_COMMON_PROGRAM_H
 
 enum { PROGRAM_MISSING = -1 };
 
