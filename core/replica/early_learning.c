@@ -12,6 +12,8 @@ static bool serves_leased_reads(const struct replica *r)
 nodes_set early_learning_allowed(const struct replica *r)
 {
     if (paxos_leader(r->paxos) != r->self) return 0;
+    /* Before the first slot, an initial member that has lost its data believes that it votes. */
+    if (!r->membership.stated) return 0;
     /* Reads must keep working while writes cannot be stored. */
     if (full_nodes(r) != 0 || replica_sending(r) != 0) return 0;
     if (serves_leased_reads(r)) return 0;

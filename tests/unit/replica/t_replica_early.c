@@ -153,6 +153,25 @@ static void a_full_disk_suspends_announcements(void)
     end();
 }
 
+/* Until then, a server cannot know whether its own vote counts. */
+static void the_slot_that_names_the_initial_members_is_not_announced(void)
+{
+    t = trio_new(3);
+    replica_listens(trio_replica(t, 2), true);
+    hold_all(ACCEPTED);
+    while (t->sent[ACCEPTED] == 0) {
+        trio_tick(t, 1, TICK_MS);
+        trio_settle(t);
+    }
+    trio_pass(t, HEARTBEAT_MS);
+    IS(t->sent[VOTED], 0);
+    IS(trio_status(t, 2).applied, 0);
+    release();
+    trio_pass(t, HEARTBEAT_MS);
+    OK(write_is_early("/a"));
+    end();
+}
+
 int main(void)
 {
     TEST(two_or_three_voters_need_one_round_trip_and_more_need_two);
@@ -163,5 +182,6 @@ int main(void)
     TEST(a_renewal_does_not_overlook_the_end_of_its_session);
     TEST(reads_under_a_lease_suspend_announcements);
     TEST(a_full_disk_suspends_announcements);
+    TEST(the_slot_that_names_the_initial_members_is_not_announced);
     return tap_done();
 }
