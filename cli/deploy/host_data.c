@@ -62,8 +62,7 @@ static int expect_cluster(const struct host *h, const char *addresses, bool wait
             h->o.command,
             "this server cannot join, because no host with a leader accepts it (%.*s). "
             "After a TLS error, check that the bundle is from the current CA. If all hosts "
-            "were "
-            "lost, run `tidelock deploy restore`. If the cluster was never created, "
+            "were lost, run `tidelock deploy restore`. If the cluster was never created, "
             "begin again with `tidelock deploy new` and all its hosts",
             PRINTED(why));
     }
