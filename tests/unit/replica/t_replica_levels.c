@@ -78,7 +78,8 @@ static void a_server_with_old_data_answers_and_forwards_nothing(void)
 static void a_release_that_cannot_serve_the_level_is_sent_nothing_and_not_heard(void)
 {
     begin_cluster();
-    OK(!replica_speaks(trio_replica(t, 1), 3, LEVEL_SERVED - 1));
+    for (uint32_t id = 1; id <= 2; id++)
+        OK(!replica_speaks(trio_replica(t, id), 3, LEVEL_SERVED - 1));
     hold_all(ACCEPT);
     hold_all(HEARTBEAT);
     trio_create(t, 1, "/x");
@@ -92,7 +93,8 @@ static void a_release_that_cannot_serve_the_level_is_sent_nothing_and_not_heard(
     trio_create(t, 3, "/y"); /* forwarded, but not accepted */
     spread();
     OK(!trio_exists(t, 1, "/y"));
-    OK(replica_speaks(trio_replica(t, 1), 3, LEVEL_NEWEST));
+    for (uint32_t id = 1; id <= 2; id++)
+        OK(replica_speaks(trio_replica(t, id), 3, LEVEL_NEWEST));
     trio_pass(t, 1000);
     all_agree();
     end();
