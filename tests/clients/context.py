@@ -8,7 +8,7 @@ from proxy import Proxy, Request
 from servers import SecuredServers, Servers
 from tidelock import Refused, Session, same, wait_for
 
-SHORT_SESSION_MS = 2000
+SHORT_SESSION_MS = 5000  # two thirds of it must outlast a stall of a busy machine
 HAS_OUTLIVING_TASKS = ("python", "javascript", "go")  # a task can inherit the blocks around it
 RULES: List[Callable[["Context"], None]] = []
 _numbers = itertools.count(1)

@@ -9,7 +9,7 @@ from tidelock import same, wait_for
 def close_returns_in_time_but_keeps_the_grant_of_a_running_task(s: Context) -> None:
     """Signal the task, and wait three seconds for it. Then log `close_timeout` and return, but keep
     renewing the session until the task has returned."""
-    s.connect(log=True, session_ms=2 * SHORT_SESSION_MS)
+    s.connect(log=True, session_ms=SHORT_SESSION_MS)
     loop = s.driver.begin("loop", 1, s.at("term"))
     s.expect_event("entered", 1)
     s.connected, started = False, time.monotonic()
