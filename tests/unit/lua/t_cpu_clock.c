@@ -60,22 +60,27 @@ static void a_pause_in_a_nested_call_leaves_the_caller_its_fuel(void)
                                    "for i = 1, 5000 do end return tx:fuel() > 900000");
 }
 
+/* On a busy host, the ticks can count much more time than the thread has had. */
 static void the_clock_advances_with_work_and_never_goes_back(void)
 {
+    enum { WORK_NS = 200000000, TICKS_MS_MAX = 10000 };
     const uint64_t began_ns = cpu_clock_ns(), began_ticks_ms = os_ms(CLOCK_THREAD_TICKS);
+    const time_t paused_before_s = paused_s;
     uint64_t last_ns = began_ns;
     bool went_back = false;
 
-    while (os_ms(CLOCK_THREAD_TICKS) < began_ticks_ms + 200) {
-        if (readings % 5000 == 0) pause_at = readings + 1;
+    for (int i = 0; last_ns - began_ns < WORK_NS &&
+                    os_ms(CLOCK_THREAD_TICKS) < began_ticks_ms + TICKS_MS_MAX;
+         i++) {
+        if (i % 5000 == 0) pause_at = readings + 1;
         const uint64_t now_ns = cpu_clock_ns();
 
         went_back = went_back || now_ns < last_ns;
         last_ns = now_ns;
     }
-    OK(!went_back);
-    OK(last_ns - began_ns > 100000000 &&
-       last_ns - began_ns < PAUSE_S * UINT64_C(1000000000));
+    OK(!went_back && paused_s > paused_before_s);
+    OK(last_ns - began_ns >= WORK_NS);
+    OK(last_ns - began_ns < PAUSE_S * UINT64_C(1000000000));
 }
 
 static void without_the_count_of_ticks_all_time_counts(void)
