@@ -61,7 +61,7 @@ static void serve(int fd)
                    answer_with(&m, &out);
             buf_drop(&in, len);
         }
-        if (out.len > 0 && write(fd, out.ptr, out.len) < 0) open = false;
+        if (out.len > 0 && send(fd, out.ptr, out.len, MSG_NOSIGNAL) < 0) open = false;
         buf_clear(&out);
     }
     close(fd);
