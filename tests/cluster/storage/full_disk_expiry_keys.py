@@ -78,12 +78,16 @@ def parents_that_lose_their_children_can_be_renewed_and_deleted():
                      "a create succeeds", PATIENCE)
 
 
+def logged_needs(cluster):
+    with open(cluster.servers[0].log, encoding="utf-8") as file:
+        return re.findall(r"needs_bytes=([1-9]\d*)", file.read())
+
+
 @rule
 def writes_resume_with_the_space_that_the_log_names():
     with cluster_on_tmpfs() as cluster:
         fill(cluster, b"")  # large probes would enlarge the reserve after the log line
-        with open(cluster.servers[0].log, encoding="utf-8") as file:
-            needed = int(re.findall(r"needs_bytes=([1-9]\d*)", file.read())[-1])
+        needed = int(wait_for(lambda: logged_needs(cluster), "the log names the space")[-1])
         same(needed < 16 << 20, True, "whether an empty tree needs less than 16 MiB")
         filler = cluster.folder + "/filler"
         os.truncate(filler, os.path.getsize(filler) - needed - (1 << 20))  # 1 MiB for rounding
