@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(tidelock VERSION 0.5.0 LANGUAGES C)
+project(tidelock VERSION 0.6.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -25,6 +25,9 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   # Assertions are ours (CHECK) and stay on; -O2 keeps stack traces readable.
   set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+  if(TIDELOCK_TESTS) # a stack trace needs only line numbers, and they compile a quarter faster
+    set(CMAKE_C_FLAGS_RELEASE "-O2 -g1")
+  endif()
   if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64"
      AND NOT CMAKE_C_FLAGS MATCHES "-m(arch|tune)=")
     # GCC's generic tuning clears and copies small structs with `rep` instructions, which start

@@ -9,7 +9,7 @@
 
 #include "core/base/bytes.h"
 
-#define CLI_VERSION "0.5.0"
+#define CLI_VERSION "0.6.0"
 
 /* The two arguments of "%.*s", for a struct bytes or a struct buf. */
 #define PRINTED(b) (int) (b).len, (const char *) (b).ptr

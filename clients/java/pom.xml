@@ -4,7 +4,7 @@
 
   <groupId>tidelock</groupId>
   <artifactId>tidelock</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <name>Tidelock client</name>
   <description>Locks, elections, configuration, queues and service discovery on a Tidelock cluster.</description>
   <licenses>

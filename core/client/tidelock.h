@@ -35,7 +35,7 @@
 #define TIDELOCK_H
 
 /* Of this header, for #if: major * 10000 + minor * 100 + patch. */
-#define TL_VERSION 500
+#define TL_VERSION 600
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -48,7 +48,7 @@ extern "C" {
 #pragma GCC visibility push(default)
 #endif
 
-/* Of the library that runs, which may be a newer one than the header: "0.5.0", and as
+/* Of the library that runs, which may be a newer one than the header: "0.6.0", and as
  * TL_VERSION. */
 const char *tl_library_version(void);
 unsigned tl_library_version_number(void);

@@ -52,7 +52,7 @@ data:
           restartPolicy: Never
           containers:
             - name: verify
-              image: registry.example/tidelock:0.5.0
+              image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               command: [tidelock, backup, verify, "/var/lib/tidelock-backup/@FILE@"]
@@ -78,7 +78,7 @@ data:
           restartPolicy: Never
           initContainers:
             - name: set-aside
-              image: registry.example/tidelock:0.5.0
+              image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               args: [set-aside, --data, /var/lib/tidelock]
@@ -86,7 +86,7 @@ data:
                 - { name: data, mountPath: /var/lib/tidelock }
           containers:
             - name: restore
-              image: registry.example/tidelock:0.5.0
+              image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               args: [restore, "--from=/var/lib/tidelock-backup/@FILE@", @FLAGS@
@@ -127,7 +127,7 @@ data:
           restartPolicy: Never
           containers:
             - name: recover
-              image: registry.example/tidelock:0.5.0
+              image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               args: [recover, --data, /var/lib/tidelock, --i-lost-the-majority]
@@ -217,7 +217,7 @@ spec:
           labelSelector: { matchLabels: { app: tidelock } }
       containers:
         - name: tidelockd
-          image: registry.example/tidelock:0.5.0
+          image: registry.example/tidelock:0.6.0
           resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
           securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
           args:
@@ -293,7 +293,7 @@ spec:
           restartPolicy: Never
           initContainers:
             - name: save
-              image: registry.example/tidelock:0.5.0
+              image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               command: [tidelock, backup, save]
@@ -311,7 +311,7 @@ spec:
           # The image has no shell, so this log is where you look up the files.
           containers:
             - name: list
-              image: registry.example/tidelock:0.5.0
+              image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
               command: [tidelock, backup, list, /var/lib/tidelock-backup]

@@ -18,7 +18,7 @@ BUILD = Path(os.environ.get("TIDELOCK_BUILD", ROOT / "build"))
 EXAMPLE = ROOT / "examples/kubernetes"
 CHART, MANIFEST = EXAMPLE / "chart", EXAMPLE / "tidelock.yaml"
 ALERTS, SETTINGS = CHART / "alerts.yml", CHART / "settings.json"
-IMAGE = "registry.example/tidelock:0.5.0"
+IMAGE = "registry.example/tidelock:0.6.0"
 # The claim has its own file, so that deleting the manifest keeps the backups.
 MANIFESTS = {MANIFEST: ("--set", "backup.existingClaim=tidelock-backup"),
              EXAMPLE / "backup-volume.yaml": ("--show-only", "templates/backup-volume.yaml")}

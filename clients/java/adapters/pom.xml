@@ -5,7 +5,7 @@
 
   <groupId>tidelock</groupId>
   <artifactId>tidelock-adapters</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <packaging>pom</packaging>
   <licenses>
     <license>

@@ -28,7 +28,7 @@ from .values import (Data, DeadLetter, Event, Leader, LoopStatus, Member, Member
                      MirrorStats, Node, State, Status, Version)
 from .watches import Follower, Watch
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 __all__ = [
     "Acquisition", "AsyncClaim", "AsyncClient", "AsyncConfig", "AsyncCounter", "AsyncFollower",
     "AsyncGrant", "AsyncLoopTerm", "AsyncMembership", "AsyncQueue", "AsyncReadLock",

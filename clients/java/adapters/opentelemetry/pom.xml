@@ -4,7 +4,7 @@
   <parent>
     <groupId>tidelock</groupId>
     <artifactId>tidelock-adapters</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
   </parent>
   <artifactId>tidelock-opentelemetry</artifactId>
 

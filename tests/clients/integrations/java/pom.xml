@@ -32,17 +32,17 @@
     <dependency>
       <groupId>tidelock</groupId>
       <artifactId>tidelock-shedlock</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>tidelock</groupId>
       <artifactId>tidelock-spring-integration</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>tidelock</groupId>
       <artifactId>tidelock-opentelemetry</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>io.opentelemetry</groupId>
