@@ -1,20 +1,41 @@
 #!/bin/sh
-# Runs one test file for prove: a script by its interpreter, a program as it is. All that a failed one
-# has written goes to standard error, too: prove shows only that. So do the rules that were skipped,
-# which fail the test if TIDELOCK_TEST_NO_SKIP is set.
+# Runs one test file for prove, as tests/suite.txt describes it: a script by its interpreter, and a
+# C file as the program that was built from it. All that a failed one has written goes to standard error,
+# too: prove shows only that. A skipped rule fails the test if TIDELOCK_TEST_NO_SKIP is set.
+test=$1
+marks=""
+while read -r pattern words; do
+    # shellcheck disable=SC2254  # a pattern
+    case "$test" in *tests/$pattern) marks=$words && break ;; esac
+done <<END
+$(grep '^[^#]' "$(dirname "$0")/../suite.txt")
+END
+is_marked() {
+    case " $marks " in *" $1 "*) ;; *) return 1 ;; esac
+}
+
+# A sync on a shared disk can stall for seconds, so only the tests of storage use one. In a container,
+# /dev/shm is often too small, or forbids programs.
+has_memory_disk() {
+    [ -w /dev/shm ] && [ "$(df -Pk /dev/shm | awk 'NR == 2 { print $4 }')" -gt 2000000 ] &&
+        ! grep -q ' /dev/shm .*noexec' /proc/self/mounts
+}
+if ! is_marked disk && has_memory_disk; then export TMPDIR=/dev/shm; fi
+is_marked elections || export TIDELOCK_TEST_STEADY=1 # see launch_flags() in tidelock.py
+export TIDELOCK_TEST_SEGMENT_BYTES=8388608
+# On a busy machine a loopback server can look distant, and tests count connections. The tests of
+# the nearest server remove this variable.
+export TIDELOCK_IGNORE_DISTANCE=1
+[ -z "${TIDELOCK_TEST_LAG:-}" ] || export LD_PRELOAD="$TIDELOCK_BUILD/tests/liblagging_server.so"
+
 out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 python=/usr/bin/python3 # Debian's has the packages that .ci/packages installs
 [ -x "$python" ] || python=python3
-# On a busy machine a loopback server can look distant, and tests count connections. The tests of
-# the nearest server remove this variable.
-export TIDELOCK_IGNORE_DISTANCE=1
-export TIDELOCK_TEST_SEGMENT_BYTES=8388608 # see with_small_log() in tidelock.py
-[ -z "${TIDELOCK_TEST_LAG:-}" ] || export LD_PRELOAD="$TIDELOCK_BUILD/tests/liblagging_server.so"
-test=$1
 case "$test" in
 *.sh) set -- sh "$test" ;;
 *.py) set -- "$python" -B "$test" ;;
+*.c) set -- "$TIDELOCK_BUILD/tests/$(basename "$test" .c)" ;;
 esac
 
 # `timeout` gives the test its own process group. Under nohup, a shared group is orphaned, and the
@@ -25,13 +46,13 @@ wait "$!"
 status=$?
 
 [ "$status" = 0 ] || sed "s|^|$test: |" "$out" >&2
-if grep -E '^(ok |1\.\.0).*# SKIP' "$out" | sed "s|^|$test: |" | grep . >&2 && [ -n "${TIDELOCK_TEST_NO_SKIP:-}" ]; then
+skipped='^(ok |1\.\.0).*# SKIP'
+if [ -n "${TIDELOCK_TEST_NO_SKIP:-}" ] && grep -E "$skipped" "$out" >&2; then
     echo "$test: failed, because TIDELOCK_TEST_NO_SKIP is set" >&2
     status=1
 fi
-if [ "$status" != 0 ] && [ -n "${TIDELOCK_TEST_FAILURES:-}" ]; then
-    { grep -E -m 3 -A 40 '^not ok|# SKIP' "$out" || tail -n 12 "$out"; } | grep -vE '^ok [^#]*(# [0-9]+ ms)?$|^#[ ~^]*$' |
-        cut -c 1-300 | sed "s|^|$test: |" >>"$TIDELOCK_TEST_FAILURES"
+if [ -n "${TIDELOCK_TEST_RESULTS:-}" ]; then # see summary.sh
+    { echo "# $test $status" && cat "$out"; } >"$(mktemp "$TIDELOCK_TEST_RESULTS/XXXXXXXX")"
 fi
 cat "$out"
 exit "$status"

@@ -30,8 +30,8 @@ BIN = os.path.join(os.environ["TIDELOCK_BUILD"], "bin")
 TIDELOCK = os.path.join(BIN, "tidelock")
 TIDELOCKD = os.path.join(BIN, "tidelockd")
 SECURITY = secure_mode.Mode(TIDELOCK)
-# Flags for a test that needs its leader to stay. With the default timeouts, a busy machine causes
-# elections. The first election takes this long too, but a killed leader is replaced at once.
+# With the default timeouts, a busy machine causes elections. The first election takes this long
+# too, but a killed leader is replaced at once. See launch_flags().
 PATIENT = ("--election-min-ms", "1500", "--election-max-ms", "2000")
 
 # --- MessagePack ---
@@ -408,11 +408,20 @@ def wait_reads(*addresses):
         wait_for(lambda a=address: reads(a), address + " serves reads")
 
 
-def with_small_log(flags):
-    """A new server fills two log segments with zeros, which takes most of its start."""
+def launch_flags(flags):
+    """What every server of a test is started with, unless the test sets these options itself.
+
+    A new server fills two log segments with zeros, which takes most of its start. The leader
+    stays, except in the tests that suite.txt marks with `elections`."""
+    def is_given(*prefixes):
+        return any(str(flag).startswith(("--config", *prefixes)) for flag in flags)
+
     size = os.environ.get("TIDELOCK_TEST_SEGMENT_BYTES")
-    is_given = any(str(flag).startswith(("--log-", "--config")) for flag in flags)
-    return flags if is_given or not size else (*flags, "--log-segment-bytes", size)
+    if size and not is_given("--log-"):
+        flags = (*flags, "--log-segment-bytes", size)
+    if os.environ.get("TIDELOCK_TEST_STEADY") and not is_given("--election-", "--heartbeat-"):
+        flags = (*flags, *PATIENT)
+    return SECURITY.secure(flags)
 
 
 class Server:
@@ -425,7 +434,7 @@ class Server:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         self.log = log or os.path.join(make_folder(), "log")
         with open(self.log, "ab") as out:
-            self.process = subprocess.Popen([program, *SECURITY.secure(with_small_log(flags))],
+            self.process = subprocess.Popen([program, *launch_flags(flags)],
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                                             preexec_fn=limit)
         self.pid = self.process.pid
@@ -459,7 +468,7 @@ class Cluster:
     def __init__(self, nodes=3, *flags):
         self.dir = os.path.join(make_folder(), "dev")
         _clusters.append(self)
-        self.dev("start", "--nodes", str(nodes), "--", *SECURITY.secure(with_small_log(flags)))
+        self.dev("start", "--nodes", str(nodes), "--", *launch_flags(flags))
         self.look()
 
     def look(self):
