@@ -19,15 +19,11 @@ int backup_target_read(const struct options *o, struct replay_ask *target)
     if (time == NULL) return 0;
     if (target->to_zxid != 0)
         return report_usage(o->command, "pass either --to-time or --to-zxid, not both");
-    if (!replay_parse_time(time, &target->to_time_ms)) {
-        return report_usage(
-            o->command, "--to-time must be a time such as 2026-01-31T14:04:59Z, not '%s'",
-            time);
-    }
+    if (!replay_parse_time(time, &target->to_time_ms))
+        return report_usage(o->command, "--to-time needs %s",
+                            replay_time_advice(time).text);
     if (target->to_time_ms <= (int64_t) clock_utc_ms()) return 0;
-    return report_usage(o->command,
-                        "--to-time is in the future: it is now %s. A time without an "
-                        "offset is UTC",
+    return report_usage(o->command, "--to-time is in the future: it is now %s",
                         report_time(clock_utc_ms()).text);
 }
 

@@ -102,7 +102,7 @@ static int read_config(const struct options *o, struct bench_config *config)
     config->read_share = (uint32_t)options_number(o, FLAG_READ_SHARE, 90);
     config->rate = (uint32_t)options_number(o, FLAG_RATE, 0);
     config->seconds = (uint32_t)options_number(o, FLAG_SECONDS, 10);
-    config->warmup_seconds = (uint32_t)options_number(o, FLAG_WARMUP, 3);
+    config->warmup_ms = (uint32_t)options_number(o, FLAG_WARMUP, 3000);
     config->timeout_ms = o->timeout_ms;
     config->prepared = options_given(o, FLAG_PREPARED);
     config->progress = options_given(o, FLAG_PROGRESS) || isatty(STDERR_FILENO);

@@ -311,7 +311,7 @@ static void move_phase(struct bench *b)
 {
     const uint64_t lasted_us = b->now_us - b->phase_started_us;
     const uint64_t warmup_us =
-        b->kind->consumes ? 0 : b->config->warmup_seconds * UINT64_C(1000000);
+        b->kind->consumes ? 0 : b->config->warmup_ms * UINT64_C(1000);
 
     switch (b->phase) {
     case BENCH_CONNECT:

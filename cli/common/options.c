@@ -75,7 +75,7 @@ static void print_flags(flag_bits flags)
         if ((flags & ((flag_bits) 1 << i)) == 0) continue;
         snprintf(left, sizeof left, "--%s%s%s", rows[i].name, rows[i].value ? " " : "",
                  rows[i].value ? rows[i].value : "");
-        printf("  %-26s %s\n", left, rows[i].help);
+        printf("  %-28s %s\n", left, rows[i].help);
     }
 }
 
@@ -135,7 +135,7 @@ static void print_overview(const struct command_table *table, const char *group)
     }
     printf("\nglobal flags:\n");
     print_flags(GLOBAL_FLAGS);
-    printf("  --version                  print the version (must precede any command)\n\n"
+    printf("  --version                    print the version (must precede any command)\n\n"
            "To rebuild a cluster, use `tidelockd restore` (from a backup) or `tidelockd recover`\n"
            "(from a surviving server).\n\n"
            "exit status: 0 ok, 1 failed, 2 usage, 3 unreachable, 4 not found, 5 conflict,\n"
@@ -158,30 +158,55 @@ static int flag_find(const char *name, size_t len, flag_bits allowed)
 
 static bool is_time(const struct flag_row *row)
 {
-    return row->value != NULL && strcmp(row->value, "MS") == 0;
+    return row->value != NULL && strcmp(row->value, "DURATION") == 0;
 }
 
-/* A number; of milliseconds also 500ms, 10s, 5m and 1h. */
-static bool number_read(const struct flag_row *row, const char *value, uint64_t *number)
-{
-    static const struct {
-        const char *name;
-        uint64_t ms;
-    } units[] = { { "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 } };
-    const size_t digits = strspn(value, "0123456789");
-    char text[24];
+static const struct unit {
+    const char *name;
+    uint64_t ms;
+} units[] = { { "d", 86400000 }, { "h", 3600000 }, { "m", 60000 }, { "s", 1000 }, { "ms", 1 } };
 
-    if (!is_time(row) || value[digits] == '\0' || digits >= sizeof text) {
-        return options_read_number(value, row->min, row->max, number);
-    }
-    snprintf(text, sizeof text, "%.*s", (int) digits, value);
+bool options_read_duration(const char *text, uint64_t min, uint64_t max, uint64_t *ms)
+{
+    const size_t digits = strspn(text, "0123456789");
+    char count[24];
+
+    if (text[digits] == '\0') return options_read_number(text, min, 0, ms);
+    if (digits >= sizeof count) return false;
+    snprintf(count, sizeof count, "%.*s", (int) digits, text);
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (strcmp(value + digits, units[i].name) != 0) continue;
-        if (!options_read_number(text, 0, row->max / units[i].ms, number)) return false;
-        *number *= units[i].ms;
-        return *number >= row->min;
+        if (strcmp(text + digits, units[i].name) != 0) continue;
+        if (!options_read_number(count, 0, max / units[i].ms, ms)) return false;
+        *ms *= units[i].ms;
+        return *ms >= min;
     }
     return false;
+}
+
+/* The largest unit that divides `ms`. */
+static const struct unit *unit_of(uint64_t ms)
+{
+    const struct unit *u = units;
+
+    while (u->ms > 1 && (ms == 0 || ms % u->ms != 0)) u++;
+    return u;
+}
+
+int options_refuse_duration(const char *command, const char *name, const char *text,
+                            uint64_t min, uint64_t max)
+{
+    const struct unit *low = unit_of(min), *high = unit_of(max);
+    uint64_t bare;
+
+    if (options_read_number(text, 1, UINT64_MAX, &bare)) {
+        return report_usage(command, "--%s needs a unit: did you mean %ss or %sms?", name, text,
+                            text);
+    }
+    return report_usage(command,
+                        "--%s must be a duration from %llu%s to %llu%s, with the unit ms, s, m, "
+                        "h or d, not '%s'",
+                        name, (unsigned long long) (min / low->ms), low->name,
+                        (unsigned long long) (max / high->ms), high->name, text);
 }
 
 static int guard_add(struct options *o, const char *text)
@@ -230,11 +255,15 @@ static int flag_set(struct parser *p, unsigned flag, const char *value)
         flag == FLAG_GUARD ? guard_add(p->o, value) : check_repetition(p->o, flag, value);
 
     if (status >= 0) return status;
-    if (row->kind == NUMBER && !number_read(row, value, &p->o->number[flag])) {
-        return report_usage(
-            command, "--%s must be a number from %llu to %llu%s, not '%s'", row->name,
-            (unsigned long long) row->min, (unsigned long long) row->max,
-            is_time(row) ? " (milliseconds, or a duration such as 10s)" : "", value);
+    if (is_time(row)) {
+        if (!options_read_duration(value, row->min, row->max, &p->o->number[flag])) {
+            return options_refuse_duration(command, row->name, value, row->min, row->max);
+        }
+    } else if (row->kind == NUMBER &&
+               !options_read_number(value, row->min, row->max, &p->o->number[flag])) {
+        return report_usage(command, "--%s must be a number from %llu to %llu, not '%s'",
+                            row->name, (unsigned long long) row->min,
+                            (unsigned long long) row->max, value);
     }
     if (flag == FLAG_OUTPUT && strcmp(value, "json") != 0 && strcmp(value, "plain") != 0) {
         return report_usage(command, "--output must be json or plain, not '%s'", value);

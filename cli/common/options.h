@@ -23,7 +23,7 @@
       "server list (default $TIDELOCK_SERVERS, or 127.0.0.1:7400)")                         \
     X(ACCESS, "access", "FILE", TEXT, 0, 0,                                                 \
       "file with server list, CA and user key (default $TIDELOCK_ACCESS)")                      \
-    X(TIMEOUT, "timeout", "MS", NUMBER, 1, 86400000, "request timeout (default 10000)")     \
+    X(TIMEOUT, "timeout", "DURATION", NUMBER, 1, 86400000, "request timeout (default 10s)") \
     X(OUTPUT, "output", "json|plain", TEXT, 0, 0, "output format; short form: -o")          \
     X(HELP, "help", NULL, SWITCH, 0, 0, "print this help")                                  \
     X(EPHEMERAL, "ephemeral", NULL, SWITCH, 0, 0,                                           \
@@ -37,7 +37,7 @@
       "fail unless this lock is held (repeatable); `none` ignores the enclosing locks")     \
     X(AFTER, "after", "NAME", TEXT, 0, 0, "list only names that sort after NAME")           \
     X(LIMIT, "limit", "N", NUMBER, 1, UINT32_MAX, "list at most N entries")                 \
-    X(WAIT, "wait", "MS", NUMBER, 0, UINT32_MAX, "maximum time to wait (default: no limit)") \
+    X(WAIT, "wait", "DURATION", NUMBER, 0, UINT32_MAX, "maximum time to wait (default: no limit)") \
     X(HOLDERS, "limit", "N", NUMBER, 1, INT64_MAX,                                          \
       "allow N holders at a time (a semaphore)")                                            \
     X(CALL, "call", "RECIPE.FUNCTION", TEXT, 0, 0,                                          \
@@ -46,20 +46,20 @@
       "share the lock with other --shared holders (a read lock)")                           \
     X(EXCLUSIVE, "exclusive", NULL, SWITCH, 0, 0,                                           \
       "exclude all other holders, including --shared ones (a write lock)")                  \
-    X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                               \
-      "if the grant is lost, wait this long before freeing it (default 5000)")              \
-    X(MAX_HOLD, "max-hold", "MS", NUMBER, 100, 2500000000,                                  \
+    X(DELAY, "delay", "DURATION", NUMBER, 0, 60000,                                         \
+      "if the grant is lost, wait this long before freeing it (default 5s)")                \
+    X(MAX_HOLD, "max-hold", "DURATION", NUMBER, 100, 2500000000,                            \
       "stop the command and release the lock after this time (default: no limit)")          \
-    X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                       \
-      "session timeout (default 10000)")                                                    \
-    X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                            \
-      "time that the command gets to exit before it is killed (default 20000)")             \
+    X(SESSION_TIMEOUT, "session-timeout", "DURATION", NUMBER, 1000, 600000,                 \
+      "session timeout (default 10s)")                                                      \
+    X(STOP_TIMEOUT, "stop-timeout", "DURATION", NUMBER, 0, UINT32_MAX,                      \
+      "time that the command gets to exit before it is killed (default 20s)")               \
     X(CONCURRENCY, "concurrency", "N", NUMBER, 1, 1000,                                     \
       "number of items to process at the same time (default 1)")                            \
-    X(CLAIM_LEASE, "lease", "MS", NUMBER, 100, UINT32_MAX,                                  \
+    X(CLAIM_LEASE, "lease", "DURATION", NUMBER, 100, UINT32_MAX,                            \
       "deliver an item again if its worker is silent this long (default: the session)")     \
-    X(RETRY_DELAY, "retry-delay", "MS", NUMBER, 0, UINT32_MAX,                              \
-      "delay after an item's first failure; it doubles up to 5 minutes (default 1000)")     \
+    X(RETRY_DELAY, "retry-delay", "DURATION", NUMBER, 0, UINT32_MAX,                        \
+      "delay after an item's first failure; it doubles up to 5 minutes (default 1s)")       \
     X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                              \
       "exit status if another client holds the lock or is the leader (default 5)")          \
     X(QUIET, "quiet", NULL, SWITCH, 0, 0,                                                   \
@@ -85,7 +85,7 @@
       "continue although later writes are lost, as with an incomplete archive")             \
     X(RESTORE_KEYS, "keys", "N,...|all", TEXT, 0, 0,                                        \
       "also restore these keys, although they were revoked")                                \
-    X(BACKUP_EVERY, "every", "MS", NUMBER, 1000, 366 * 86400000ull,                         \
+    X(BACKUP_EVERY, "every", "DURATION", NUMBER, 1000, 366 * 86400000ull,                   \
       "the schedule's period, such as 1h; `doctor` warns after two missed runs")            \
     X(BACKUP_UPLOAD, "upload", "CMD", TEXT, 0, 0,                                           \
       "give the new backup to this shell command; if it fails, the backup fails")           \
@@ -108,8 +108,8 @@
     X(DEPTH, "depth", "D", NUMBER, 1, 4096, "requests in flight per client (default 1)")    \
     X(SIZE, "size", "B", NUMBER, 0, 1048576, "value size in bytes (default 100)")           \
     X(SECONDS, "seconds", "S", NUMBER, 1, 86400, "duration of the measurement (default 10)") \
-    X(WARMUP, "warmup", "S", NUMBER, 0, 3600,                                               \
-      "warm-up seconds before the measurement (default 3)")                                 \
+    X(WARMUP, "warmup", "DURATION", NUMBER, 0, 3600000,                                     \
+      "warm-up time before the measurement (default 3s)"  )                                 \
     X(KEYS, "keys", "N", NUMBER, 1, 10000000,                                               \
       "number of nodes (default 1024, or 100000 with --op delete)")                                  \
     X(LOCKS, "locks", "N", NUMBER, 1, 1000000, "number of locks (default 1)")               \
@@ -129,7 +129,7 @@
     X(SINCE, "since", "ZXID", NUMBER, 1, INT64_MAX,                                         \
       "first replay the events after this transaction ID (zxid)")                                    \
     X(AT, "at", "ZXID|TIME", TEXT, 0, 0,                                                    \
-      "the state after this transaction, or at a time such as 2026-01-31T14:04:59Z")        \
+      "the state after this transaction, at a time (2026-01-31T14:04Z), or 10m ago")         \
     X(ONCE, "once", NULL, SWITCH, 0, 0, "exit after the first event")                       \
     X(VALUE, "value", NULL, SWITCH, 0, 0, "also print the new data")                        \
     X(EXEC, "exec", "CMD", TEXT, 0, 0, "run `sh -c CMD` for every event, one at a time")    \
@@ -172,10 +172,10 @@
     X(COVERAGE, "coverage", NULL, SWITCH, 0, 0, "print the source lines that never ran")    \
     X(CONTAINER, "container", NULL, SWITCH, 0, 0,                                           \
       "delete the node when its last child is deleted")                                     \
-    X(TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX,                                              \
+    X(TTL, "ttl", "DURATION", NUMBER, 1, TTL_MS_MAX,                                        \
       "delete the node after this long without an update or `tidelock touch`")              \
-    X(MIRROR_LEASE, "lease", "MS", NUMBER, 100, 10000,                                      \
-      "maximum time that an unresponsive mirror client can delay a write (default 1000)")   \
+    X(MIRROR_LEASE, "lease", "DURATION", NUMBER, 100, 10000,                                \
+      "maximum time that an unresponsive mirror client can delay a write (default 1s)")     \
     X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \
       "maximum number of nodes (0: no limit)")                                              \
     X(QUOTA_BYTES, "bytes", "B", NUMBER, 0, INT64_MAX,                                      \
@@ -204,7 +204,7 @@
       "connect to ZooKeeper over TLS, with these PEM files (CA, client key)")            \
     X(CONTAINERS, "containers", "PATTERN,...", TEXT, 0, 0,                                  \
       "create the matching nodes as containers")                                            \
-    X(TTL_NODES, "ttl-nodes", "PATTERN=MS,...", TEXT, 0, 0,                                 \
+    X(TTL_NODES, "ttl-nodes", "PATTERN=DURATION,...", TEXT, 0, 0,                           \
       "create the matching nodes with this TTL")                                            \
     X(BY, "by", "WHAT", TEXT, 0, 0,                                                         \
       "group by clients, watches, paths, locks or recipes (default clients)")               \
@@ -216,7 +216,7 @@
     X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description to store with the user's new key")                         \
     X(CERT, "cert", "NAME", TEXT, 0, 0,                                                     \
       "identify the user by a client certificate issued to NAME (a URI or DNS name)")       \
-    X(KEY_TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "the key expires after this time")       \
+    X(KEY_TTL, "ttl", "DURATION", NUMBER, 1, TTL_MS_MAX, "the key expires after this time") \
     X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0,                                                \
       "where to write the access file (default NAME.access)")                               \
     X(NODE_ONLY, "only", NULL, SWITCH, 0, 0,                                                \
@@ -319,5 +319,10 @@ const char *options_text(const struct options *o, enum flag flag, const char *ot
 
 /* A decimal number without sign, all of `text`, between min and max. */
 bool options_read_number(const char *text, uint64_t min, uint64_t max, uint64_t *number);
+/* The same for a duration in milliseconds. Except for 0, it needs a unit: ms, s, m, h or d. */
+bool options_read_duration(const char *text, uint64_t min, uint64_t max, uint64_t *ms);
+/* Reports why `text` is no valid duration for the flag `name`. Returns the exit status. */
+int options_refuse_duration(const char *command, const char *name, const char *text,
+                            uint64_t min, uint64_t max);
 
 #endif

@@ -283,7 +283,7 @@ bool remote_done(struct remote_question *q)
     }
     q->code = hopeless(r);
     if (q->code == 0 && lacks_quorum(q, now, ready)) {
-        q->code = fail(r, ERR_NO_QUORUM, "pass --timeout MS to wait for a quorum");
+        q->code = fail(r, ERR_NO_QUORUM, "pass --timeout 30s to wait for a quorum");
     }
     if (q->code == 0 && (now >= q->until_ms || (now >= q->ready_by_ms && !ready))) {
         q->code = explain(r, q->write);

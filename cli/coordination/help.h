@@ -27,7 +27,7 @@
     "    tidelock reports them, and keeps the lock until they exit, as long as it can\n"    \
     "    reach the servers.\n"                                                              \
     "\n"                                                                                    \
-    "--wait MS limits the wait for the lock, and --wait 0 does not wait. Without --wait,\n" \
+    "--wait limits the wait for the lock, and --wait 0 does not wait. Without --wait,\n"    \
     "an explicit --timeout limits it. If another client still holds the lock, the exit\n"   \
     "status is 5 (or --conflict-status); --quiet suppresses the message. If no server is\n" \
     "up, tidelock waits for one during --wait, or else during --timeout.\n"                 \
@@ -41,9 +41,9 @@
     "They share one fencing token. TIDELOCK_LOCK_PATHS lists their holder nodes, one per\n" \
     "line.\n"                                                                               \
     "\n"                                                                                    \
-    "--max-hold MS stops the command after MS milliseconds (SIGTERM, then SIGKILL), with\n" \
+    "--max-hold stops the command after that time (SIGTERM, then SIGKILL), with\n"          \
     "exit status 1. The servers enforce this limit even if tidelock itself hangs: they\n"   \
-    "revoke the lock after MS plus a quarter of --session-timeout. Other clients can\n"     \
+    "revoke the lock a quarter of --session-timeout later. Other clients can\n"             \
     "acquire it when --delay has also passed.\n"                                            \
     "\n"                                                                                    \
     "--call holds the grant of any recipe function that declares one. TIDELOCK_LOCK_RESULT\n"\
@@ -61,7 +61,7 @@
     "The command gets the environment variables TIDELOCK_ELECTION_PATH,\n"                  \
     "TIDELOCK_ELECTION_TOKEN and TIDELOCK_SERVERS.\n"                                       \
     "\n"                                                                                    \
-    "--wait MS (or else --timeout) limits the wait, and --wait 0 does not wait. If another\n"\
+    "--wait (or else --timeout) limits the wait, and --wait 0 does not wait. If another\n"   \
     "client is still the leader, the exit status is 5 (or --conflict-status). If the\n"     \
     "leadership is lost, the next candidate waits for --delay.\n"                           \
     "\n"                                                                                    \

@@ -164,17 +164,14 @@ static bool has_failed(const struct host *h)
 
 static int restart_server(const struct host *h)
 {
-    char timeout[24];
-
     if (!is_part_of_quorum(h)) {
         return PROGRAM_RUN("systemctl", "restart", "tidelockd.service") == 0
                    ? CLI_OK
                    : systemctl_failed(h);
     }
-    snprintf(timeout, sizeof timeout, "%" PRIu64, options_number(&h->o, FLAG_TIMEOUT, 0));
-    const int status =
-        PROGRAM_RUN("/proc/self/exe", "restart", "--servers", h->socket,
-                    options_given(&h->o, FLAG_TIMEOUT) ? "--timeout" : NULL, timeout);
+    const int status = PROGRAM_RUN("/proc/self/exe", "restart", "--servers", h->socket,
+                                   options_given(&h->o, FLAG_TIMEOUT) ? "--timeout" : NULL,
+                                   h->o.text[FLAG_TIMEOUT]);
 
     if (status == CLI_OK) return CLI_OK;
     report_note(h->o.command, "%s",

@@ -1,23 +1,27 @@
 #include "cli/history/entries.h"
 
 #include "cli/common/ask.h"
+#include "cli/common/clock.h"
 #include "cli/common/fields.h"
 #include "cli/common/report.h"
 #include "cli/history/sources.h"
 #include "core/archive/replay.h"
 
-#define AT_ADVICE                                                                          \
-    "--at needs a zxid from `tidelock history`, or a time such as 2026-01-31T14:04:59Z, "  \
-    "not a Unix time"
-
 int moment_parse(const struct options *o, struct moment *m)
 {
     const char *text = o->text[FLAG_AT];
+    const uint64_t now_ms = clock_utc_ms();
+    uint64_t ago_ms;
     int64_t time_ms;
 
     m->field = "zxid";
     if (options_read_number(text, 1, INT64_MAX, &m->value)) return 0;
-    if (!replay_parse_time(text, &time_ms)) return report_usage(o->command, AT_ADVICE);
+    if (options_read_duration(text, 1, now_ms - 1, &ago_ms)) {
+        time_ms = (int64_t) (now_ms - ago_ms);
+    } else if (!replay_parse_time(text, &time_ms)) {
+        return report_usage(o->command, "--at needs a zxid, an age such as 10m, or %s",
+                            replay_time_advice(text).text);
+    }
     *m = (struct moment){ "time_ms", (uint64_t) time_ms };
     return 0;
 }
@@ -201,7 +205,12 @@ int history_conclude(const struct options *o, struct remote *remote, int code,
     int status = (int) report_exit_of(code);
 
     if (code != ERR_BAD_OPTION) report_note(o->command, "%s: %s", error_name(code), why);
-    else status = report_usage(o->command, "%s: " AT_ADVICE, why);
+    else
+        status =
+            report_usage(o->command,
+                         "%s: --at needs a zxid from `tidelock history`, an age such as "
+                         "10m, or a time such as 2026-01-31T14:04:59Z, not a Unix time",
+                         why);
     remote_close(remote);
     buf_fini(text);
     return status;

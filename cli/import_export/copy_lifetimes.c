@@ -14,15 +14,6 @@ struct copy_lifetime {
     bool used;
 };
 
-static bool parse_ttl(struct copy_lifetime *one)
-{
-    char *equals = strrchr(one->pattern, '=');
-
-    if (equals == NULL) return false;
-    *equals = '\0';
-    return options_read_number(equals + 1, TTL_MS_MIN, TTL_MS_MAX, &one->ttl_ms);
-}
-
 static bool parse_pattern(struct copy_lifetime *one)
 {
     const char *deep = strstr(one->pattern, "**");
@@ -33,33 +24,49 @@ static bool parse_pattern(struct copy_lifetime *one)
     return deep == NULL || (deep[-1] == '/' && deep[2] == '\0');
 }
 
-static bool parse_list(struct copy_lifetimes *l, const char *text, bool has_ttl)
+static int refuse_pattern(const struct options *o, enum flag flag)
 {
-    if (text == NULL) return true;
+    return report_usage(o->command,
+                        "--%s needs absolute paths, such as '%s'; ** must be the "
+                        "last name",
+                        options_flag(flag).name,
+                        flag == FLAG_TTL_NODES ? "/leases/*=60s,/cache/**=5m"
+                                               : "/jobs/*/lock,/locks/**");
+}
+
+static int parse_ttl(struct copy_lifetime *one, const struct options *o)
+{
+    char *equals = strrchr(one->pattern, '=');
+
+    if (equals == NULL) return refuse_pattern(o, FLAG_TTL_NODES);
+    *equals++ = '\0';
+    if (options_read_duration(equals, TTL_MS_MIN, TTL_MS_MAX, &one->ttl_ms)) return CLI_OK;
+    return options_refuse_duration(o->command, "ttl-nodes", equals, TTL_MS_MIN, TTL_MS_MAX);
+}
+
+static int parse_list(struct copy_lifetimes *l, const struct options *o, enum flag flag)
+{
+    const char *text = options_text(o, flag, "");
+
     for (const char *end = text; *text != '\0' || *end == ','; text = end + (*end == ',')) {
         end = strchrnul(text, ',');
         l->at = mem_grow(l->at, (l->count + 1) * sizeof *l->at);
         struct copy_lifetime *one = &l->at[l->count++];
 
         *one = (struct copy_lifetime){ .pattern = strndup(text, (size_t) (end - text)) };
-        if ((has_ttl && !parse_ttl(one)) || !parse_pattern(one)) return false;
+        const int status = flag == FLAG_TTL_NODES ? parse_ttl(one, o) : CLI_OK;
+
+        if (status != CLI_OK) return status;
+        if (!parse_pattern(one)) return refuse_pattern(o, flag);
     }
-    return true;
+    return CLI_OK;
 }
 
 int copy_lifetimes_read(struct copy_lifetimes *l, const struct options *o)
 {
-    if (!parse_list(l, options_text(o, FLAG_TTL_NODES, NULL), true)) {
-        return report_usage(o->command,
-                            "--ttl-nodes needs absolute paths, each with a TTL of at least "
-                            "1000 ms, such as '/leases/*=60000,/cache/**=5000'");
-    }
-    if (!parse_list(l, options_text(o, FLAG_CONTAINERS, NULL), false)) {
-        return report_usage(o->command,
-                            "--containers needs absolute paths, such as "
-                            "'/jobs/*/lock,/locks/**'; ** must be the last name");
-    }
-    return CLI_OK;
+    const int status = parse_list(l, o, FLAG_TTL_NODES);
+
+    return status == CLI_OK ? parse_list(l, o, FLAG_CONTAINERS) : status;
 }
 
 void copy_lifetimes_fini(struct copy_lifetimes *l)

@@ -25,7 +25,7 @@
     "compares the two trees, and exits with status 5 if they differ.\n"                     \
     "\n"                                                                                    \
     "ZooKeeper does not reveal containers and TTL nodes, so they become persistent unless\n" \
-    "you name them: --containers '/locks/**' --ttl-nodes '/leases/*=60000'. A pattern is\n" \
+    "you name them: --containers '/locks/**' --ttl-nodes '/leases/*=60s'. A pattern is\n"   \
     "a full path, in which * matches one name and a final ** all descendants.\n"            \
     "\n"                    \
     ZOOKEEPER_HELP

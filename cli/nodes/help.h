@@ -21,7 +21,7 @@
     "\n"                                                                                    \
     "Writes to the subtree become slower by one round trip, because the clients must\n"     \
     "stop reading from their copies first. If a client is paused or has crashed, one\n"     \
-    "write waits for up to --lease milliseconds. To change --lease, run the command again."
+    "write waits for up to the time of --lease. To change --lease, run the command again."
 
 #define QUOTA_HELP                                                                          \
     "Limits the number of nodes (--nodes) and the total data size (--bytes) of the subtree\n" \

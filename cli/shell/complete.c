@@ -97,7 +97,7 @@ static bool read_options(const struct complete *c, char *const *words, struct op
         if (count + 2 > GLOBALS_MAX) return false;
         if (value || (GLOBAL_FLAGS & (l.given & ~before)) != 0) argv[count++] = *words;
     }
-    argv[count++] = "--timeout=500";
+    argv[count++] = "--timeout=500ms";
     argv[count++] = "ls";
     argv[count++] = "--any";
     argv[count] = "/";

@@ -242,24 +242,51 @@ static const char *read_fraction(const char *text, int64_t *ms)
     return digits == 0 ? text : text + 1 + digits;
 }
 
-bool replay_parse_time(const char *text, int64_t *time_ms)
+/* Returns the text after the time of day, or NULL. `ms` gets the fraction of a second. */
+static const char *read_clock(const char *text, struct tm *clock, int64_t *ms)
 {
     static const char *const forms[] = { "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M",
                                          "%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M" };
 
     for (unsigned i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        struct tm utc = { 0 }, zone = { 0 };
-        const char *end = strptime(text, forms[i], &utc);
-        const int day = utc.tm_mday;
-        int64_t ms = 0;
+        *clock = (struct tm){ .tm_isdst = -1 };
+        const char *end = strptime(text, forms[i], clock);
 
-        if (end != NULL && strchr(forms[i], 'S') != NULL) end = read_fraction(end, &ms);
-        if (end != NULL && *end == 'Z') end++;
-        else if (end != NULL && *end != '\0') end = strptime(end, "%z", &zone);
-        if (end == NULL || *end != '\0') continue;
-        *time_ms = ((int64_t) timegm(&utc) - zone.tm_gmtoff) * 1000 + ms;
-        return *time_ms > 0 &&
-               utc.tm_mday == day; /* timegm() turns 30 February into March */
+        if (end != NULL)
+            return strchr(forms[i], 'S') != NULL ? read_fraction(end, ms) : end;
     }
-    return false;
+    return NULL;
+}
+
+bool replay_parse_time(const char *text, int64_t *time_ms)
+{
+    struct tm clock, zone = { 0 };
+    int64_t ms = 0;
+    const char *end = read_clock(text, &clock, &ms);
+    const int day = clock.tm_mday;
+
+    if (end != NULL) end = *end == 'Z' ? end + 1 : strptime(end, "%z", &zone);
+    if (end == NULL || *end != '\0') return false;
+    *time_ms = ((int64_t) timegm(&clock) - zone.tm_gmtoff) * 1000 + ms;
+    return *time_ms > 0 && clock.tm_mday == day; /* timegm() turns 30 February into March */
+}
+
+struct replay_advice replay_time_advice(const char *text)
+{
+    struct replay_advice advice;
+    struct tm clock;
+    int64_t ms = 0;
+    const char *end = read_clock(text, &clock, &ms);
+    char offset[8];
+
+    if (end == NULL || *end != '\0' || mktime(&clock) == -1) {
+        snprintf(advice.text, sizeof advice.text,
+                 "a time such as 2026-01-31T14:04:59Z, not '%.60s'", text);
+        return advice;
+    }
+    strftime(offset, sizeof offset, "%z", &clock);
+    snprintf(advice.text, sizeof advice.text,
+             "a time zone: did you mean '%.40s%.3s:%.2s' (local time) or '%.40sZ' (UTC)?",
+             text, offset, offset + 3, text);
+    return advice;
 }

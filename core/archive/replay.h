@@ -40,7 +40,12 @@ enum { REPLAY_TIME_MAX = 32 };
 /* Formats a time as --to-time accepts it. */
 void replay_format_time(int64_t time_ms, char text[REPLAY_TIME_MAX]);
 /* Accepts 2026-01-31T14:05:00Z. The seconds are optional, a space may replace the T, and an
- * offset such as +01:00 may replace the Z. Without either, the time is UTC. */
+ * offset such as +01:00 may replace the Z. A time without either is invalid. */
 bool replay_parse_time(const char *text, int64_t *time_ms);
+/* For a text that replay_parse_time() rejects, completes the sentence "FLAG needs ...". */
+struct replay_advice {
+    char text[160];
+};
+struct replay_advice replay_time_advice(const char *text);
 
 #endif

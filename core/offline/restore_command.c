@@ -34,7 +34,7 @@ static int usage(void)
         "  --archive DIR   replay the later changes from DIR (default: the `archive` "
         "setting)\n"
         "  --to-zxid N     stop the replay at this transaction ID\n"
-        "  --to-time TIME  stop the replay at this time (UTC)\n"
+        "  --to-time TIME  stop the replay at this time, which ends in Z or an offset\n"
         "  --accept-loss   continue if the archive is missing, damaged or has a gap\n"
         "  --skip-ids N    raise each ID sequence by N, for the numbers of lost writes\n"
         "The restore fails if the archive ends before the requested zxid or time. It "
@@ -118,12 +118,12 @@ static bool take_flags(int argc, char **argv, struct restore_ask *ask, char **re
         } else if (!is_ours(argv[i])) {
             rest[(*count)++] = argv[i];
         } else if (i + 1 == argc || !take_flag(argv[i], argv[i + 1], ask)) {
-            fprintf(stderr, "tidelockd: restore: %s needs a %s\n", argv[i],
+            fprintf(stderr, "tidelockd: restore: %s needs %s\n", argv[i],
                     strcmp(argv[i], "--to-time") == 0
-                        ? "UTC time, such as 2026-01-31T14:05:00Z"
-                    : strcmp(argv[i], "--to-zxid") == 0  ? "number"
-                    : strcmp(argv[i], "--skip-ids") == 0 ? "number up to 10^12"
-                                                         : "path");
+                        ? replay_time_advice(i + 1 < argc ? argv[i + 1] : "").text
+                    : strcmp(argv[i], "--to-zxid") == 0  ? "a number"
+                    : strcmp(argv[i], "--skip-ids") == 0 ? "a number up to 10^12"
+                                                         : "a path");
             return false;
         } else {
             i++;

@@ -11,7 +11,7 @@ path=$1 folder=$2
 
 # is_stored VERSION: whether the version is ours
 is_stored() {
-    [ "$(tidelock config get --timeout 30000 --version "$1" "$path")" = "setting $1" ]
+    [ "$(tidelock config get --timeout 30s --version "$1" "$path")" = "setting $1" ]
 }
 
 # The recipe keeps 20 versions, unless it is told otherwise.
@@ -24,7 +24,7 @@ until [ -e "$folder/watched" ] || [ -e "$folder/stop" ]; do sleep 0.05; done
 
 version=1
 until [ -e "$folder/stop" ]; do
-    tidelock config put --timeout 30000 --version $version "$path" \
+    tidelock config put --timeout 30s --version $version "$path" \
         "setting $((version + 1))" 2>"$folder/publisher.why"
     case $? in
     0) version=$((version + 1)) ;;

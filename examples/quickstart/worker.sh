@@ -24,7 +24,7 @@ note() { echo "$(date +%s%3N) $1 $name $token" >>"$folder/journal"; }
 note enter
 for n in $(seq "$entries"); do
     text="$name $token $n"
-    created=$(tidelock create --sequential --parents --timeout 30000 \
+    created=$(tidelock create --sequential --parents --timeout 30s \
         --guard "$path:$token" "$entry" "$text")
     case $? in
     0) echo "$created $text" >>"$folder/$name.acknowledged" ;;
@@ -39,7 +39,7 @@ turns=0
 use_till() {
     turns=$((turns + 1)) amount=2
     [ $((turns % 3)) -ne 0 ] || amount=-3
-    tidelock call --timeout 30000 till.move "{\"by\": \"$name\", \"amount\": $amount}" \
+    tidelock call --timeout 30s till.move "{\"by\": \"$name\", \"amount\": $amount}" \
         >/dev/null 2>"$folder/$name.why"
     case $? in
     0) outcome='done' ;;

@@ -19,7 +19,7 @@ set -eu
 i=0
 while [ "$i" -lt "$count" ]; do
     i=$((i + 1))
-    tidelock set --timeout 30000 /examples/pulse "$name $i" >/dev/null
+    tidelock set --timeout 30s /examples/pulse "$name $i" >/dev/null
     echo "$name sent heartbeat $i with token $TIDELOCK_ELECTION_TOKEN"
 done'
 

@@ -67,7 +67,7 @@ def measure(cluster, op, clients, depth, seconds, warmup, flags):
     bench = subprocess.Popen(
         [cluster.program, "bench", "--op", op, "--clients", str(clients),
          "--depth", str(depth), "--seconds", str(seconds), "--warmup",
-         str(warmup), "--servers", cluster.servers, "-o", "json", *flags],
+         "%ds" % warmup, "--servers", cluster.servers, "-o", "json", *flags],
         stdout=subprocess.PIPE, text=True, env=cluster.env)
     pids = [*cluster.pids, bench.pid]
     time.sleep(warmup + EDGE_S)

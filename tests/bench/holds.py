@@ -165,7 +165,7 @@ def expiry(args):
 def background(cluster, rate, seconds, *flags):
     bench_process = subprocess.Popen(
         [TIDELOCK, "bench", "--servers", cluster.servers, "--op", "set", "--rate", str(rate),
-         "--clients", "8", "--depth", "32", "--seconds", str(seconds), "--warmup", "1", "-o",
+         "--clients", "8", "--depth", "32", "--seconds", str(seconds), "--warmup", "1s", "-o",
          "json", *flags], stdout=subprocess.PIPE, text=True)
     adopt(bench_process.pid)
     return bench_process
@@ -204,7 +204,7 @@ def fanout(args):
     for count in (100, 1000, args.count):
         for spread in ([], ["--spread"]):
             got = bench(cluster.servers, "watch", "--clients", count, "--seconds",
-                        args.seconds, "--warmup", 1, "--timeout", 60000, *spread)
+                        args.seconds, "--warmup", "1s", "--timeout", "60s", *spread)
             row(count, "all servers" if spread else "the leader", "%.1f" % got["ops_per_s"],
                 ms(got["p50_us"]), ms(got["p99_us"]), ms(got["max_us"]),
                 got["errors_by_name"] or 0, "%.1f" % (got["server_cpu_s_per_1000"]))
@@ -233,7 +233,7 @@ def list_pages(address, count):
 def directory(args):
     cluster = Cluster(3)
     loaded = bench(cluster.servers, "set", "--keys", args.count, "--clients", 12, "--depth",
-                   100, "--seconds", 1, "--warmup", 0, "--timeout", 60000)
+                   100, "--seconds", 1, "--warmup", 0, "--timeout", "60s")
     assert loaded["count"] > 0
     keys = ["--keys", str(args.count), "--prepared"]
     alone = json.loads(background(cluster, 500, args.seconds, *keys).communicate()[0])

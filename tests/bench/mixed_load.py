@@ -192,8 +192,8 @@ def trees(w: World) -> None:
             c.call("multi", [["create", "%s/%d" % (top, i), b"x" * 100]
                              for i in range(first, first + 500)])
         c.call("copy", "/big/0", "/copied")
-    w.tidelock("delete", "--recursive", "/big", "--timeout", "300000")
-    w.tidelock("delete", "--recursive", "/copied", "--timeout", "300000")
+    w.tidelock("delete", "--recursive", "/big", "--timeout", "5m")
+    w.tidelock("delete", "--recursive", "/copied", "--timeout", "5m")
 
 
 def full_disk(w: World) -> None:

@@ -36,7 +36,7 @@ def begin_table(what):
 
 
 def time_flags(args):
-    return ["--seconds", args.seconds, "--warmup", 1, "--timeout", 60000]
+    return ["--seconds", args.seconds, "--warmup", "1s", "--timeout", "60s"]
 
 
 def payload(args):

@@ -20,7 +20,7 @@ def check(cases: List[Case]) -> None:
         word = case.word or WORDS.get(case.error, "")
         for timeout_ms in (300, 10000) if case.error else (10000,):  # the first may be too short
             command = shlex.join([TIDELOCK, "stat", "/", "--access", case.access,
-                                  "--timeout", str(timeout_ms)])
+                                  "--timeout", "%dms" % timeout_ms])
             done = subprocess.run(table().with_hosts(command), shell=True, capture_output=True,
                                   text=True, stdin=subprocess.DEVNULL, check=False)
             if word in done.stderr:

@@ -111,7 +111,7 @@ class SecuredCluster:
             self.kill(number)
 
     def do(self, *words):
-        return self.root.do("tidelock", "--access", self.access, "--timeout", "60000", "--servers",
+        return self.root.do("tidelock", "--access", self.access, "--timeout", "60s", "--servers",
                             ",".join(self.clients[n] for n in self.servers), *words)
 
     def statuses(self):

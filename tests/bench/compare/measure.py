@@ -94,7 +94,8 @@ def flags_of(load):
 def load(system, variant, what, seconds, warmup):
     """The figures of one load. Raises RuntimeError if a peer completed no operation, so that it
     gets another attempt. For Tidelock, that counts as a result."""
-    flags = flags_of(what) + ["--seconds", str(seconds), "--warmup", str(warmup)]
+    flags = flags_of(what) + ["--seconds", str(seconds), "--warmup",
+                              ("%ds" if variant == "tidelock" else "%d") % warmup]
     leader = system.await_leader()
     if variant == "tidelock":
         command = [wire.TIDELOCK, "bench", "--op", what["op"], "--servers",

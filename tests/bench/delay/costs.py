@@ -88,7 +88,7 @@ def throughput(title: str, role: str, in_flight: int) -> Row:
         done = subprocess.run(
             [LOAD, cluster.name, "set", "--servers", cluster.address(role), "--keys", "8",
              "--clients", str(LOAD_CONNECTIONS), "--depth", str(in_flight // LOAD_CONNECTIONS),
-             "--warmup", "1", "--seconds", str(LOAD_SECONDS)],
+             "--warmup", "1s", "--seconds", str(LOAD_SECONDS)],
             capture_output=True, text=True, timeout=20)
         if done.returncode != 0:
             raise RuntimeError("bench-load failed: " + done.stderr.strip())

@@ -180,7 +180,7 @@ def endless_migration(g: Greedy) -> None:
 
 def mirror_under_load(g: Greedy) -> None:
     """Twelve connections run long calls, and a thirteenth writes what the user mirrors."""
-    g.cluster.cli("mirror", "enable", "/greedy/one", "--lease", "1000", check=True)
+    g.cluster.cli("mirror", "enable", "/greedy/one", "--lease", "1s", check=True)
     mirror = g.connect(g.leader)
     g.ask("watch", "/greedy/one", 1, recursive=True, on=mirror)
     for _ in range(12):

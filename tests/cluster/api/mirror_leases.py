@@ -36,8 +36,8 @@ def cli(*words: str) -> "subprocess.CompletedProcess[str]":
 
 @rule
 def an_administrator_enables_lists_and_disables_subtrees() -> None:
-    for words in (["/m", "--lease", "300"], ["/m", "--lease", "1s"], ["/a%2F/b", "--lease", "700"],
-                  ["/a%2F/b"], ["/new"]):
+    for words in (["/m", "--lease", "300ms"], ["/m", "--lease", "1s"],
+                  ["/a%2F/b", "--lease", "700ms"], ["/a%2F/b"], ["/new"]):
         done = cli("mirror", "enable", *words)
         same((done.returncode, done.stderr), (0, ""))
     done = cli("set", "/tidelock/mirrors/%2Fm", "junk")

@@ -72,13 +72,13 @@ def what_a_killed_server_left_is_replaced():
     s = server(place)
     s.wait_serving(place)
     s.end(signal.SIGKILL)
-    gone = tidelock("get", "/", "--timeout", "1000")
+    gone = tidelock("get", "/", "--timeout", "1s")
     assert gone.returncode != 0, gone
     assert "the server that created this socket has exited" in gone.stderr, gone
     s = server(place)
     s.wait_serving(place)
     same(s.end(), 0, "exit status")
-    gone = tidelock("get", "/", "--timeout", "1000")
+    gone = tidelock("get", "/", "--timeout", "1s")
     assert gone.returncode != 0 and "check that the server is running" in gone.stderr, gone
 
 

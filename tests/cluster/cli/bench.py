@@ -119,7 +119,7 @@ def in_an_open_loop_operations_come_at_the_rate():
 def what_comes_too_fast_is_not_left_out():
     """One client at a time cannot do a million a second: most of them are late. The timeout
     outlasts a stall, because a write that is sent and gets no response counts as `pending`."""
-    status, got, err = measure("set", "--rate", "1000000", "--timeout", "3000")
+    status, got, err = measure("set", "--rate", "1000000", "--timeout", "3s")
     same((status, got["count"] + got["errors"]), (FAILED, 1000000), "operations")
     same(got["errors_by_name"], {"timeout": got["errors"]}, "failures")
     assert "timeout" in err, err

@@ -91,7 +91,7 @@ def the_next_holder_waits_for_what_a_stopped_job_does_last() -> None:
 
 @rule
 def a_command_that_cannot_renew_is_gone_in_time_and_its_program_soon_after() -> None:
-    holder = start(TIDELOCK, "lock", "/l", "--session-timeout", "3000", "--delay", "0", "--",
+    holder = start(TIDELOCK, "lock", "/l", "--session-timeout", "3s", "--delay", "0", "--",
                    "sh", "-c", job("b"))
     wait_for(lambda: read("b"), "it is at work")
     cluster.dev("pause", "--node", "1")
@@ -222,7 +222,7 @@ def an_interrupt_ends_what_a_shell_left_in_the_background() -> None:
     """A background job ignores SIGINT, and has no terminal that could send another signal."""
     pid, terminal = pty.fork()
     if pid == 0:
-        os.execv(TIDELOCK, [TIDELOCK, "lock", "/l", "--stop-timeout", "100", "--", "sh", "-c",
+        os.execv(TIDELOCK, [TIDELOCK, "lock", "/l", "--stop-timeout", "100ms", "--", "sh", "-c",
                             "sleep 999 & echo up; exec sleep 999"])
     adopt(pid)
     said = b""
@@ -262,7 +262,7 @@ def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
     become = "import os, time; os.setuid(0); print('up', flush=True); "
     if subprocess.run([*user, python, "-c", become], check=False, capture_output=True).returncode:
         raise Skip("needs root, and a file system with set-uid programs")
-    holder = start(*user, TIDELOCK, "lock", "/root", "--session-timeout", "3000", "--delay", "0",
+    holder = start(*user, TIDELOCK, "lock", "/root", "--session-timeout", "3s", "--delay", "0",
                    "--", python, "-c", become + "time.sleep(6); open('%s', 'w').write("
                    "str(time.time()))" % path("f"))
     holder.stdout.readline()  # type: ignore[union-attr]

@@ -56,7 +56,7 @@ def whole_subtrees_and_quotas_have_their_commands():
     same((status, out.splitlines()[-1]), (OK, "/w  3 of 3 nodes  4 bytes"), "quota")
     same(cli("create", "/w/c")[0] != OK, True, "a create over the quota fails")
     prints("", "quota", "/w", "--nodes", "0")
-    prints("/w/c\n", "create", "/w/c", "--ttl", "60000")
+    prints("/w/c\n", "create", "/w/c", "--ttl", "60s")
     prints("", "touch", "/w/c")
     prints("", "delete", "--recursive", "/w/a")
     prints("", "delete", "/w/c")
@@ -208,7 +208,7 @@ class Holder:
 
     def __init__(self, lock, session_ms, *flags):
         self.name = os.path.join(folder, lock[1:].replace("/", "-"))
-        self.main = start("lock", lock, "--session-timeout", str(session_ms), *flags, "--",
+        self.main = start("lock", lock, "--session-timeout", "%dms" % session_ms, *flags, "--",
                           "/usr/bin/python3", "-c", HOLDER, self.name)
         self.names = (self.name, self.name + "-child")
         wait_for(lambda: all(read_file(n) for n in self.names), "the command runs")
@@ -265,7 +265,7 @@ def a_killed_holder_loses_its_command_before_the_next_grant():
 
 
 # The session of who is killed would last for a minute: longer than any of these rules waits.
-LONG = ("--session-timeout", "60000", "--")
+LONG = ("--session-timeout", "60s", "--")
 
 
 @rule
@@ -368,7 +368,7 @@ def a_lock_that_is_held_is_refused_or_waited_for_as_long_as_asked():
     same(holder.stdout.readline(), "up\n", "the command")
     fails(CONFLICT, "another client holds the lock", "lock", "/h", "--wait", "0", "--", "true")
     begun = time.monotonic()
-    fails(CONFLICT, "another client holds the lock", "lock", "/h", "--wait", "300", "--", "true")
+    fails(CONFLICT, "another client holds the lock", "lock", "/h", "--wait", "300ms", "--", "true")
     assert 0.3 <= time.monotonic() - begun < 8, "it waits as long as asked"
     waiter = start("lock", "/h", "--", "true")
     wait_for(lambda: queue("/h"), "it waits")
@@ -407,7 +407,7 @@ def so_many_hold_a_lock_with_a_limit():
 def every_kind_of_grant_takes_a_delay():
     kinds = (("lock", "--limit", "1"), ("lock", "--shared"), ("lock", "--exclusive"), ("elect",))
     for number, (command, *kind) in enumerate(kinds):
-        for delay, status in (("0", OK), ("60000", CONFLICT)):
+        for delay, status in (("0", OK), ("60s", CONFLICT)):
             path = "/delayed/%d-%s" % (number, delay)
             holder = start(command, path, *kind, "--delay", delay, "--",
                            "sh", "-c", "echo up; exec sleep 30")
@@ -472,7 +472,7 @@ def one_server_is_enough_to_know_even_when_it_dies():
     one = cluster.follower()
     script = ('echo up; read go; "$0" create /done y '
               '--guard "$TIDELOCK_LOCK_PATH:$TIDELOCK_LOCK_TOKEN"')
-    holder = subprocess.Popen([TIDELOCK, "lock", "/one", "--session-timeout", "4000",
+    holder = subprocess.Popen([TIDELOCK, "lock", "/one", "--session-timeout", "4s",
                                "--servers", cluster.nodes[one], "--", "sh", "-c", script,
                                TIDELOCK], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True)

@@ -398,7 +398,7 @@ def a_function_that_only_reads_is_run_without_a_session():
     prints("null\n", "call", "--read", "--any", "lock.holder", '{"path":"/none"}')
     same(answers("call", "--read", "lock.holder", '{"path":"/none"}')["value"], None, "value")
     fails(FAILED, "read_only", "call", "--read", "lock.acquire", '{"path":"/none"}')
-    fails(USAGE, "combined with --guard or --wait", "call", "--read", "a.b", "--wait", "1")
+    fails(USAGE, "combined with --guard or --wait", "call", "--read", "a.b", "--wait", "1ms")
     fails(USAGE, "--any requires --read", "call", "--any", "a.b")
     for command in (("get", "/c"), ("ls", "/c"), ("stat", "/c")):
         same(cli(*command, "--any")[::2], (OK, ""), " ".join(command))
@@ -608,7 +608,7 @@ def candidates_lead_one_at_a_time_and_leave_the_queue_when_told():
     wait_for(lambda: cli("ls", "/e/q/queue")[1].count("\n") == 2, "both wait")
     third.send_signal(signal.SIGTERM)
     same(finish(third)[0], 143, "status of a candidate that is told to end")
-    for wait in ("0", "200"):
+    for wait in ("0", "200ms"):
         fails(CONFLICT, "another client holds the leadership", "elect", "/e/q", "--wait", wait,
               "--", "true")
     first.send_signal(signal.SIGTERM)
@@ -619,7 +619,7 @@ def candidates_lead_one_at_a_time_and_leave_the_queue_when_told():
 @rule
 def a_stopped_leader_loses_its_command_before_the_next_is_elected():
     note = "import os, time\nprint(os.getpid(), flush=True)\ntime.sleep(30)"
-    first = start("elect", "/e/s", "--session-timeout", "3000", "--delay", "0", "--",
+    first = start("elect", "/e/s", "--session-timeout", "3s", "--delay", "0", "--",
                   "/usr/bin/python3", "-c", note)
     pid = int(first.stdout.readline())
     adopt(pid)
@@ -636,7 +636,7 @@ def a_stopped_leader_loses_its_command_before_the_next_is_elected():
 @rule
 def a_leader_that_is_deposed_by_an_expired_session_is_told_to_the_observer():
     observer = start("elect", "/e/d", "--observe")
-    first = start("elect", "/e/d", "--session-timeout", "3000", "--", "sleep", "30")
+    first = start("elect", "/e/d", "--session-timeout", "3s", "--", "sleep", "30")
     assert observer.stdout.readline().endswith(" null\n")
     first.kill()
     same(observer.stdout.readline(), "none\n", "nobody leads")

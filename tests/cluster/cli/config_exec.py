@@ -68,7 +68,7 @@ def a_failed_command_is_repeated():
 @rule
 def a_hung_command_is_stopped_for_the_newest_version():
     put("/hangs", "hang", "2", "3")
-    watcher = watch("/hangs", '[ "$value" != hang ] || sleep 100', "--stop-timeout", "2000",
+    watcher = watch("/hangs", '[ "$value" != hang ] || sleep 100', "--stop-timeout", "2s",
                     "--version", "0")
     wait_for(lambda: runs("/hangs") == ["hang", "3"], "the newest version is applied")
     put("/hangs", "hang")

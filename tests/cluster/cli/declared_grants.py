@@ -56,7 +56,7 @@ def wait_and_timeout_limit_the_wait() -> None:
     other.write("call", "lock.acquire", {"path": "/d"})
     other.write("call", "election.campaign", {"path": "/e"})
     for words in ((*ACQUIRE, '{"path": "/c", "try": false}', "--wait", "0"),
-                  (*ACQUIRE, '{"path": "/c"}', "--wait", "50")):
+                  (*ACQUIRE, '{"path": "/c"}', "--wait", "50ms")):
         gives_up(*words)
     with ThreadPoolExecutor() as pool:  # --timeout also limits opening the session
         for job in [pool.submit(gives_up, *words, "--timeout", "3s")

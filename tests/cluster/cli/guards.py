@@ -103,7 +103,7 @@ def a_job_gets_the_paths_of_its_own_locks() -> None:
 def a_repeated_flag_is_reported() -> None:
     fails(USAGE, "--version was given twice", "set", "/data", "x",
           "--version", "1", "--version", "2")
-    status, out, err = cli("get", "/data", "--timeout", "1", "--timeout", "20s")
+    status, out, err = cli("get", "/data", "--timeout", "1ms", "--timeout", "20s")
     same((status, out), (OK, "old"), "the result")
     assert "--timeout was given twice; using '20s'" in err, err
     same(cli("get", "/data", "-o", "plain", "-o", "plain"), (OK, "old", ""), "the same value twice")

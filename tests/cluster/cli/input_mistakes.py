@@ -163,11 +163,11 @@ def a_list_of_servers_may_end_as_files_do() -> None:
 
 
 @rule
-def times_may_have_a_unit() -> None:
-    for time_limit in ("500", "500ms", "10s", "5m", "24h"):
+def durations_need_a_unit() -> None:
+    for time_limit in ("5000ms", "10s", "5m", "24h", "1d"):
         same(cli("stat", "/", "--timeout", time_limit)[0], 0, time_limit)
-    for time_limit in ("0s", "25h", "10 s", "s", "1d", "-1s", "99999999999999999999s"):
-        fails(USAGE, "such as 10s), not '%s'" % time_limit, "stat", "/", "--timeout", time_limit)
+    for time_limit in ("0s", "25h", "10 s", "s", "2d", "-1s", "99999999999999999999s"):
+        fails(USAGE, "h or d, not '%s'" % time_limit, "stat", "/", "--timeout", time_limit)
 
 
 @rule
@@ -229,7 +229,7 @@ def a_missing_majority_is_told_at_once_unless_somebody_wants_to_wait() -> None:
         took = time.monotonic() - begun
         same((status, "--timeout" in err), (NO_QUORUM, True), err)
         assert took < 6, "%s took %.1f s" % (words, took)  # it was the whole time limit, 10 s
-    waiting = subprocess.Popen([TIDELOCK, "create", "/late", "--timeout", "30000"],
+    waiting = subprocess.Popen([TIDELOCK, "create", "/late", "--timeout", "30s"],
                                env=dict(os.environ, TIDELOCK_SERVERS=three.servers),
                                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
     time.sleep(1.5)

@@ -21,7 +21,7 @@ REPORTS_BY_STATUS = ("doctor", " diff ", "upgrade rollback")
 # The `deploy` commands only write files, and contact none of their hosts.
 SCRIPT = """
 create /a 1
-create /ttl --ttl 600000
+create /ttl --ttl 10m
 get /a
 set /a 2
 - touch /ttl

@@ -47,17 +47,17 @@ def the_loss_of_any_lock_stops_the_command_and_frees_the_others() -> None:
 
 @rule
 def a_command_that_ends_in_time_releases_all_locks() -> None:
-    same(lock("/n/a", "/n/b", "--max-hold", "60000", "--", "sh", "-c", "exit 7").wait(30), 7)
+    same(lock("/n/a", "/n/b", "--max-hold", "60s", "--", "sh", "-c", "exit 7").wait(30), 7)
     assert call("lock.acquire_all", paths=["/n/a", "/n/b"], **{"try": True})
     same(lock("/n/c", "/n/b", "--wait", "0", "--", "true").wait(30), 5, "the exit status")
-    for wrong in (["/x", "/y", "--shared"], ["/x", "--limit", "2", "--max-hold", "1000"]):
+    for wrong in (["/x", "/y", "--shared"], ["/x", "--limit", "2", "--max-hold", "1s"]):
         same(lock(*wrong, "--", "true").wait(30), 2, "the exit status of %s" % wrong)
 
 
 @rule
 def a_frozen_holders_command_is_dead_before_the_next_grant() -> None:
     call("lock.acquire", path="/hung", max_hold=2000, delay=0)  # the time counts after this wait
-    process = lock("/hung", "--max-hold", "2000", "--delay", "0", "--", *JOB)
+    process = lock("/hung", "--max-hold", "2s", "--delay", "0", "--", *JOB)
     pid, _ = started(process)
     process.send_signal(signal.SIGSTOP)
     try:

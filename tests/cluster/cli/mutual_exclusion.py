@@ -70,7 +70,7 @@ class Holder:
             work = ["sh", "-c", TOOLS, "sh", *work[:4], "groups", seconds]
         self.log = open(os.path.join(folder, "log"), "ab")  # pylint: disable=consider-using-with
         self.main = subprocess.Popen(
-            [*user, TIDELOCK, *GRANTS[grant], "--session-timeout", "3000", "--stop-timeout", "1000",
+            [*user, TIDELOCK, *GRANTS[grant], "--session-timeout", "3s", "--stop-timeout", "1s",
              "--", *work],
             stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, cwd="/",
             env=dict(os.environ, TIDELOCK_SERVERS=cluster.servers,

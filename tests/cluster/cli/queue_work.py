@@ -73,7 +73,7 @@ def items_are_processed_concurrently_and_once():
 @rule
 def a_failed_item_is_retried_until_it_is_a_dead_letter():
     add("/b", "b", max_attempts=3)
-    worker = start("/b", "exit 7", "--retry-delay", "20")
+    worker = start("/b", "exit 7", "--retry-delay", "20ms")
     wait_for(lambda: "status 7" in str(query("queue.dead", "/b")), "the item is a dead letter")
     stop(worker)
     same(lines("/b"), ["b %d data of b" % n for n in (1, 2, 3)])
@@ -82,7 +82,7 @@ def a_failed_item_is_retried_until_it_is_a_dead_letter():
 @rule
 def a_lease_is_extended_while_the_command_runs():
     add("/c", "c")
-    worker = start("/c", "sleep 4", "--lease", "3000", "--concurrency", "2")
+    worker = start("/c", "sleep 4", "--lease", "3s", "--concurrency", "2")
     wait_for(lambda: lines("/c") and is_empty("/c"), "the item is done", 30)
     stop(worker)
     same(lines("/c"), ["c 1 data of c"])
@@ -135,7 +135,7 @@ def an_interrupted_command_that_exits_with_0_does_not_finish_its_item():
 @rule
 def the_command_of_a_killed_worker_is_stopped_before_its_item_is_delivered_again():
     add("/killed", "killed")
-    killed, command = start_trapping("/killed", "--stop-timeout", "3600000")
+    killed, command = start_trapping("/killed", "--stop-timeout", "1h")
     killed.kill()
     killed.wait()
     worker = start("/killed", "")

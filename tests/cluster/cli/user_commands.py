@@ -39,7 +39,7 @@ def last_request(cluster, method):
 @rule
 def add_writes_a_private_access_file_with_all_that_a_client_needs():
     cluster = start(2)
-    prints("ann.access\n", "user", "add", "ann", "--note", "two\nlines", "--admin", "--ttl", "5000")
+    prints("ann.access\n", "user", "add", "ann", "--note", "two\nlines", "--admin", "--ttl", "5s")
     same(last_request(cluster, "user.add"),
          (["ann"], {"admin": True, "note": "two\nlines", "ttl_ms": 5000}))
     with open("ann.access", encoding="utf-8") as file:
@@ -94,7 +94,7 @@ def a_failed_add_leaves_neither_a_file_nor_a_key():
     cluster.errors["user.add"] = ["not_permitted"]
     fails(NOT_PERMITTED, "scripted", "user", "add", "ann")
     cluster[1].stop()
-    fails(UNREACHABLE, "unreachable", "user", "add", "ann", "--timeout", "100")
+    fails(UNREACHABLE, "unreachable", "user", "add", "ann", "--timeout", "100ms")
     same(os.listdir(), [], "the files")
 
 

@@ -51,7 +51,7 @@ def a_watch_outlives_the_timeout_of_its_first_read():
     listener = socket.create_server(path, family=socket.AF_UNIX)
     threading.Thread(target=proxy, args=(listener,), daemon=True).start()
     watch = subprocess.Popen([TIDELOCK, "watch", "/w", "--servers", "unix:" + path, "--timeout",
-                              str(TIMEOUT_MS)], stdout=subprocess.PIPE, text=True)
+                              "%dms" % TIMEOUT_MS], stdout=subprocess.PIPE, text=True)
     adopt(watch.pid)
     same(watch.stdout.readline().split()[1:], ["armed", "/w"], "the first line")
     assert dropped.wait(10), "the command sent no read"

@@ -403,7 +403,7 @@ def an_export_preserves_counters_versions_and_acls_and_warns_about_the_rest():
     same(connect(ensemble).get("/out/ids"), b"data", "the node after the comparison")
 
 
-NAMED = ("--containers", "/kept/locks/**", "--ttl-nodes", "/kept/leases/*=600000")
+NAMED = ("--containers", "/kept/locks/**", "--ttl-nodes", "/kept/leases/*=10m")
 
 
 @rule
@@ -445,7 +445,7 @@ def a_mirror_keeps_a_container_that_it_empties_and_deletes_named_ttl_nodes():
 def a_wrong_pattern_or_lifetime_is_reported():
     for flag, wrong in (("--containers", "kept"), ("--containers", "/a,"), ("--containers", "/a/"),
                         ("--containers", "/**/a"), ("--ttl-nodes", "/a"), ("--ttl-nodes", "/a=5"),
-                        ("--ttl-nodes", "=5000")):
+                        ("--ttl-nodes", "=5s")):
         assert flag + " needs" in copy("import", ensemble, flag, wrong, status=2)["notes"]
     words = ("import", ensemble, "/kept", "--containers")
     assert "/kep/* applied to no node" in copy(*words, "/kep/*")["notes"]

@@ -118,7 +118,7 @@ def the_first_host_is_closed_while_it_waits_for_the_others():
     printed = type_line(INSTALL[0])
     assert "10.0.0.2" in printed and "10.0.0.3" in printed, printed
     fails(own, DOCTOR, 1, "install the remaining bundles")
-    fails(own, TIDELOCK + " get / --any --servers 10.0.0.1 --timeout 2000", 1, "tls_required")
+    fails(own, TIDELOCK + " get / --any --servers 10.0.0.1 --timeout 2s", 1, "tls_required")
     same(hosts[1].do("stat -c '%U %a' /etc/tidelock/server.pem /var/lib/tidelock"),
          "tidelock 600\ntidelock 700\n", "owners and modes")
 
@@ -155,9 +155,10 @@ def stop_servers(*numbers):
 @rule
 def a_first_host_without_a_backup_prints_the_command_for_each_other_host():
     stop_servers(1, 2, 3)
-    own.do("cp -r prod rollback; tidelock deploy restore rollback --to-time '2020-01-31 14:05'")
+    own.do("cp -r prod rollback; tidelock deploy restore rollback --to-time '2020-01-31 14:05Z'")
     fails(*operator.remote(UPDATE[1].replace("prod/", "rollback/")), 4,
-          "`tidelock deploy restore prod 10.0.0.3 10.0.0.1 10.0.0.2 --to-time '2020-01-31 14:05'`")
+          "`tidelock deploy restore prod 10.0.0.3 10.0.0.1 10.0.0.2 "
+          "--to-time '2020-01-31 14:05Z'`")
     for host in hosts.values():
         host.do("systemctl start tidelockd")
     check_doctor(DOCTOR)
@@ -438,7 +439,7 @@ def a_lost_quorum_is_recovered_from_the_survivor():
     hosts[1].do("""tidelock call id.next '{"path": "/ids"}'""")
     lose_hosts(2)
     hosts[3].do("systemctl stop tidelockd")  # it returns with its old data
-    wait_for(lambda: hosts[1].run("tidelock get / --timeout 500")[0] == 7, "no quorum", 60)
+    wait_for(lambda: hosts[1].run("tidelock get / --timeout 500ms")[0] == 7, "no quorum", 60)
     recover = blocks("disaster-recovery.md", "Lost quorum")[0]
     type_line(recover)
     fails(*operator.remote(UPDATE[1]), 1, "with --skip-ids N")

@@ -152,7 +152,7 @@ def a_machine_is_replaced():
 @rule
 def a_host_keeps_its_certificate_until_all_trust_the_new_ca():
     own.do("cp -r prod before; cp web.access web.before; tidelock deploy ca prod")
-    host, script = operator.remote(install(1).replace(" - ", " - --timeout 1000 "))
+    host, script = operator.remote(install(1).replace(" - ", " - --timeout 1s "))
     fails(host, script, UNREACHABLE, "the CA is not replaced yet")
     own.do("tidelock get /apps/web/colour --access web.before --servers 10.0.0.1")
     wait_for(lambda: "unfinished installation" in hosts[3].run("tidelock doctor")[1], "a warning")

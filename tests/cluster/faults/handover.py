@@ -138,7 +138,7 @@ def the_command_tries_again_if_the_successor_was_slow():
         cluster.dev("pause", "--node", str(follower))
         try:
             command = subprocess.Popen([TIDELOCK, "transfer", "--servers", cluster.nodes[leader],
-                                        "--node", str(follower), "--timeout", "30000"],
+                                        "--node", str(follower), "--timeout", "30s"],
                                        stdout=subprocess.PIPE, text=True)
             wait_for(lambda: refusal(c, "transfer", node=9) == "busy", "the first attempt begins")
             wait_for(lambda: refusal(c, "transfer", node=9) != "busy", "the leader gives up")
@@ -175,7 +175,7 @@ def servers_stopped_one_after_another_fail_no_write():
 def the_c_client_fails_no_write_either():
     bench = subprocess.Popen([TIDELOCK, "bench", "--servers", cluster.servers, "--op",
                               "set", "--clients", "4", "--depth", "8", "--spread",
-                              "--seconds", "8", "--warmup", "1", "-o", "json"],
+                              "--seconds", "8", "--warmup", "1s", "-o", "json"],
                              stdout=subprocess.PIPE, text=True, stdin=subprocess.DEVNULL)
     adopt(bench.pid)
     stop_one_after_another("stops under a bench too")

@@ -27,7 +27,7 @@ def cli(*args, node=None, timeout_ms=2500):
     """(exit status, what it said, seconds)"""
     servers = cluster.nodes[node] if node else cluster.servers
     start = time.monotonic()
-    done = subprocess.run([TIDELOCK, "--servers", servers, "--timeout", str(timeout_ms),
+    done = subprocess.run([TIDELOCK, "--servers", servers, "--timeout", "%dms" % timeout_ms,
                            *args], capture_output=True, text=True, timeout=30,
                           stdin=subprocess.DEVNULL)
     return done.returncode, done.stdout + done.stderr, time.monotonic() - start
@@ -143,7 +143,7 @@ def a_command_with_a_short_time_limit_ends_in_it():
 def a_command_goes_on_when_a_server_comes_back_within_its_time():
     dead = next(i for i in sorted(cluster.nodes) if not cluster.told(i))
     waiting = subprocess.Popen([TIDELOCK, "--servers", cluster.servers, "--timeout",
-                                "20000", "set", "/m", "after"], stderr=subprocess.PIPE,
+                                "20s", "set", "/m", "after"], stderr=subprocess.PIPE,
                                stdout=subprocess.DEVNULL, text=True)
     time.sleep(0.3)
     early = waiting.poll()

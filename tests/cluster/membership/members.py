@@ -278,7 +278,7 @@ def a_learner_learns_for_good_and_votes_when_it_is_promoted():
 @rule
 def replace_may_be_given_before_the_new_one_has_started():
     old = wipeable()
-    asked = subprocess.Popen([TIDELOCK, "member", "replace", str(old), "--timeout", "30000", "-o",
+    asked = subprocess.Popen([TIDELOCK, "member", "replace", str(old), "--timeout", "30s", "-o",
                               "json", "--servers", cluster.servers], stdout=subprocess.PIPE)
     new = add(kind="voter")
     told = json.loads(asked.communicate(timeout=60)[0])
@@ -295,7 +295,7 @@ def replace_waits_for_the_new_one_and_removes_the_old():
          {new}, "the two")
     wait_gone(old)
     get_on(writers, STEPS)
-    done = tidelock("member", "replace", str(new), "--timeout", "2000")
+    done = tidelock("member", "replace", str(new), "--timeout", "2s")
     same(done.returncode, 4, "exit status when nobody joins")
     assert "no new server is joining" in done.stderr, done.stderr
 

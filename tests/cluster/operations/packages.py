@@ -227,7 +227,7 @@ def an_upgrade_restarts_no_server_and_the_command_for_it_one_after_the_other() -
 def a_server_that_the_others_need_is_not_restarted() -> None:
     needed, other = sorted(cluster.nodes)[:2]
     cluster.kill(other)
-    done = subprocess.run([lib.TIDELOCK, "restart", cluster.nodes[needed], "--timeout", "2000",
+    done = subprocess.run([lib.TIDELOCK, "restart", cluster.nodes[needed], "--timeout", "2s",
                            "--servers", cluster.servers, "--", "touch", folder + "/restarted"],
                           capture_output=True, text=True, timeout=30, check=False)
     same(done.returncode, 7, "the exit status")

@@ -55,7 +55,7 @@ def survives_leader_kill(root, hosts=("127.0.0.1",) * 3):
     try:
         cluster.survive_leader_kill("/kept")
         without_key = root.run("tidelock", "--servers", ",".join(cluster.clients.values()),
-                               "--timeout", "60000", "get", "/kept", TIDELOCK_TLS="ca.pem")
+                               "--timeout", "60s", "get", "/kept", TIDELOCK_TLS="ca.pem")
         same(without_key.returncode, 6, "the exit status without a key")
     finally:
         cluster.close()
@@ -141,7 +141,7 @@ def sasl_works_on_both_sides():
     root.write("/jaas.conf", 'Server { DigestLoginModule required user_bob="secret"; };\n')
     server = root.start("--dev", "--data", "/data", "--client", native, "--zookeeper", zookeeper,
                         "--zookeeper-sasl-users", "/jaas.conf")
-    command = ("tidelock", "--servers", native, "--timeout", "60000")
+    command = ("tidelock", "--servers", native, "--timeout", "60s")
     wait_for(lambda: root.run(*command, "get", "/").returncode == 0, "it serves", 60)
     root.do(*command, "create", "/a", "1")
     verify = (*command, "import", "zookeeper", zookeeper, "/a", "--verify")
@@ -172,7 +172,7 @@ def the_install_script_can_be_repeated_while_the_server_runs():
             /usr/local/bin/tidelockd --dev --admin off 2>/dev/null &
         until /usr/local/bin/tidelock --servers 127.0.0.1:7400 get /; do kill -0 $!; sleep 0.1; done
         "$0/install.sh"
-        /usr/local/bin/tidelock --servers 127.0.0.1:7400 --timeout 60000 create /a 1
+        /usr/local/bin/tidelock --servers 127.0.0.1:7400 --timeout 60s create /a 1
         grep -q '^ExecStart=/usr/local/bin/' /usr/local/lib/systemd/system/tidelockd.service
     """
     done = subprocess.run(["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",

@@ -183,7 +183,7 @@ def a_team_sees_its_migration_fail_and_aborts_it() -> None:
         assert ("pay_m: migrating" in report) == (user == "pay"), report
         same([line for line in report.splitlines() if "not checked" in line],
              ["skip  quotas were not checked: this user may not read their paths"])
-    report = cluster.cli("call", "--read", "pay_m.f", "--timeout", "2500", user="pay")[1]
+    report = cluster.cli("call", "--read", "pay_m.f", "--timeout", "2500ms", user="pay")[1]
     assert "pay_m: the recipe's data is being migrated" in report, report
     same(status("ads", "recipe", "rollback", "pay_m"), NOT_PERMITTED, "another team's rollback")
     assert "was aborted" in says("pay", "recipe", "rollback", "pay_m")

@@ -69,7 +69,7 @@ def a_user_chooses_every_text_that_it_can() -> None:
     cluster.cli("user", "add", "noted", "--note", "MARK\x9b\u202e", check=True)
     cluster.cli("set", "/tidelock/access/users/noted", "# \x1b[2J\u202e\n", check=True)
     cluster.cli("backup", "save", "before", check=True)
-    for words in (["create", PATH, TEXT, "--parents"], ["create", "/t/gone", TEXT, "--ttl", "1"],
+    for words in (["create", PATH, TEXT, "--parents"], ["create", "/t/gone", TEXT, "--ttl", "1ms"],
                   ["config", "put", "/t/c", "one"], ["config", "put", "/t/c", TEXT],
                   ["call", "r.echo", ARGS]):
         cluster.cli(*words, user="eve", check=True)

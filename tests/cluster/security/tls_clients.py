@@ -55,7 +55,7 @@ def ask(servers: str, *args: str, tls: Optional[str] = CA) -> subprocess.Complet
 
 
 def fails(servers: str, tls: Optional[str], text: str) -> None:
-    done = ask(servers, "get", "/", "--timeout", "3000", tls=tls)
+    done = ask(servers, "get", "/", "--timeout", "3s", tls=tls)
     assert done.returncode != 0 and text in done.stderr, done.stderr
 
 

@@ -51,7 +51,7 @@ def a_denial_is_inherited_at_any_depth_and_its_user_cannot_be_removed() -> None:
                   ("delete", "/tidelock/access/users/base", "--recursive")):
         expect(1, "tidelock user like child base --remove", *words)
     expect(1, "cannot be stored in an ephemeral",
-           "create", "/tidelock/access/users/brief", "", "--ttl", "60000")
+           "create", "/tidelock/access/users/brief", "", "--ttl", "60s")
     expect(6, "no, by: deny read /apps/b", "user", "can", "grandchild", "read", "/apps/b",
            user="grandchild")
     expect(0, "", "user", "like", "child", "base", "--remove")

@@ -340,9 +340,9 @@ def restore_rejects_invalid_flags_and_existing_data():
     for words, status, text in (
             (base[2:], 2, "usage"), (base[:2], 2, "--data DIR"), (base + ("--archive",), 2, "path"),
             *((base + ("--to-zxid", zxid), 2, "number") for zxid in ("0", "-1", "1x", "9" * 30)),
-            *((base + ("--to-time", when), 2, "UTC time")
-              for when in ("noon", "2026-01-31T14:05+1x", "1970-01-01 00:00")),
-            (base + ("--to-zxid", "1", "--to-time", "2026-01-31 14:05"), 2, "usage"),
+            *((base + ("--to-time", when), 2, "needs a time")
+              for when in ("noon", "2026-01-31T14:05+1x", "1970-01-01 00:00Z", "2026-01-31 14:05")),
+            (base + ("--to-zxid", "1", "--to-time", "2026-01-31 14:05Z"), 2, "usage"),
             (("--form", *base[1:]), 2, "--form is not a known flag"),
             (base + ("--id", "1", "--join", address), 2, "join"),
             (base + ("--cluster", "test"), 1, "belongs to the cluster 'prod'"),
@@ -385,7 +385,7 @@ def restore_takes_its_addresses_and_archive_from_the_configuration():
     same((status, "join it\nwarning: `id.next`" in said, "archive" in said),
          (OK, True, False), said)
     for target in ("--to-zxid=%d" % 2 ** 62, "--to-time=2099-01-01T00:00Z",
-                   "--to-time=2099-01-01 00:00:00"):
+                   "--to-time=2099-01-01 00:00:00+01:00"):
         for flags, text in (((), "needs an archive"), (("--config", "conf"), "/unused: No such"),
                             (("--config", "conf", "--archive=other"), "other: No such")):
             status, said = restored("r3", target, *flags)

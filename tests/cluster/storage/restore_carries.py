@@ -38,7 +38,7 @@ def next_name():
 
 
 def reads(user, path):
-    return "secret" in cluster.cli("--timeout", "3000", "get", path, user=user)[1]
+    return "secret" in cluster.cli("--timeout", "3s", "get", path, user=user)[1]
 
 
 def stop():

@@ -77,7 +77,7 @@ def it_waits_for_the_restart_of_another_server():
 def it_restarts_nothing_if_the_other_restart_outlasts_its_timeout():
     restart = Restart()
     restart.cluster.errors["create"] = ["node_exists"] * 1000
-    same(cli(*restart.words("--timeout", "2000"))[0], CONFLICT, "the exit status")
+    same(cli(*restart.words("--timeout", "2s"))[0], CONFLICT, "the exit status")
     assert len(restart.cluster.received("create")) <= 12, "it does not pause between attempts"
     assert not restart.has_run()
 
@@ -89,7 +89,7 @@ def it_restarts_nothing_if_the_other_servers_are_no_quorum():
     leaderless.cluster.set(role="follower", leader=0)
 
     def is_refused(restart):
-        fails(NO_QUORUM, "without a quorum", *restart.words("--timeout", "2000"))
+        fails(NO_QUORUM, "without a quorum", *restart.words("--timeout", "2s"))
         assert not restart.has_run()
 
     with ThreadPoolExecutor() as pool:
@@ -133,7 +133,7 @@ def without_an_address_it_needs_exactly_one_server_on_this_machine():
     cluster = ScriptedCluster(1)
     aliases = cluster.addresses + "," + cluster.addresses.replace("127.0.0.1", "localhost")
     for servers in (cluster.addresses, aliases):
-        fails(NO_QUORUM, "without a quorum", "restart", "--servers", servers, "--timeout", "100",
+        fails(NO_QUORUM, "without a quorum", "restart", "--servers", servers, "--timeout", "100ms",
               "--", "true")
 
 
@@ -158,7 +158,7 @@ def a_server_that_rejects_the_client_is_not_mistaken_for_one_that_is_down():
              (NOT_PERMITTED, True, False), error)
     restart = Restart()
     restart.cluster[1].rejection = "not_permitted"
-    fails(NOT_PERMITTED, restart.cluster[1].address, *restart.words("--timeout", "2000"))
+    fails(NOT_PERMITTED, restart.cluster[1].address, *restart.words("--timeout", "2s"))
     restart = Restart()
     restart.cluster[3].rejection = "not_permitted"
     same(cli(*restart.words())[0], OK, "the exit status if only a follower rejects it")
@@ -191,7 +191,7 @@ def a_signal_ends_each_wait_and_releases_the_node():
         restart = Restart(reports=[dict(BACK, leader=0)])
         restart.cluster.errors["create"] = ["node_exists"] * 1000 * (waits_for == "turn")
         restart.cluster[3].member["answers"] = waits_for != "quorum"
-        with subprocess.Popen([TIDELOCK, *restart.words("--timeout", "50000")], text=True,
+        with subprocess.Popen([TIDELOCK, *restart.words("--timeout", "50s")], text=True,
                               stderr=subprocess.PIPE) as process:
             try:
                 wait_for(lambda r=restart, w=waits_for: r.cluster.received("create")

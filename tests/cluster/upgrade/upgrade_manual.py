@@ -4,6 +4,7 @@ Method: the release's own tests run the code blocks of its pages, in a tree that
 programs and libraries in place of the release's.
 """
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -31,6 +32,9 @@ share_caches(top / "build")
 # The upgrade step for the example whose name is now built in.
 page = top / "examples/recipes/README.md"
 page.write_text(page.read_text().replace("put partitions.lua", "put --shipped partitions.lua"))
+# The upgrade step for durations.
+for file in [*top.glob("docs/**/*.md"), *top.glob("examples/**/*.sh")]:
+    file.write_text(re.sub(r"(--(timeout|max-hold) [1-9]\d*)\b", r"\1ms", file.read_text()))
 # That test, unlike the manual, expects `dev start` to print nothing on standard error.
 readme = top / "tests/cluster/docs/readme.py"
 readme.write_text(readme.read_text().replace(

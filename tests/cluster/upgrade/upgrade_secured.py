@@ -37,7 +37,7 @@ class Worker(threading.Thread):
 
     def run(self) -> None:
         while not self.stopping:
-            flags = [*WEB, "--timeout", "20000"]  # without it, a command fails during an election
+            flags = [*WEB, "--timeout", "20s"]  # without it, a command fails during an election
             for command in (["call", *flags, "counter.add", '{"path": "/web/count", "by": 1}'],
                             ["lock", *flags, "/web/lock", "--", "true"]):
                 done = cluster.command(self.programs, *command)

@@ -97,7 +97,7 @@ def finish_retries_temporary_errors_until_its_timeout():
     same(requested(cluster), [(1, 2)] * 3, "the requests")
     cluster.set(level=1)
     cluster.errors["upgrade"] = ["not_all_ready"] * 1000
-    assert "not_all_ready" in upgrade(cluster, "finish", "--timeout", "2000")[2]
+    assert "not_all_ready" in upgrade(cluster, "finish", "--timeout", "2s")[2]
     assert len(requested(cluster)) < 48, "it does not pause between requests"
 
 
@@ -125,7 +125,7 @@ def only_status_works_without_a_leader_and_nothing_without_a_server():
     cluster = ScriptedCluster(1, leader=0, role="follower", level_newest=2)
     same(upgrade(cluster, "status")[0], OK, "the exit status")
     flags = ("--servers", cluster.addresses)
-    fails(NO_QUORUM, "the cluster has no leader", "upgrade", "finish", *flags, "--timeout", "100")
+    fails(NO_QUORUM, "the cluster has no leader", "upgrade", "finish", *flags, "--timeout", "100ms")
     cluster[1].stop()
     for verb in ("status", "finish"):
         fails(UNREACHABLE, "refused", "upgrade", verb, *flags)
@@ -140,7 +140,7 @@ def finish_retries_while_the_leader_changes_and_stops_if_none_follows():
         same(upgrade(cluster, "finish")[0], OK, "the exit status after " + error)
     cluster = ScriptedCluster(level_newest=3)
     cluster.on_request = lambda *_: cluster.set(leader=0, role="follower")
-    status, _, err = upgrade(cluster, "finish", "--timeout", "1500")
+    status, _, err = upgrade(cluster, "finish", "--timeout", "1500ms")
     same((status, requested(cluster), "no leader" in err), (NO_QUORUM, [(1, 2)], True), err)
 
 

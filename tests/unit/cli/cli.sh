@@ -54,6 +54,13 @@ rule a_flag_needs_its_value 2 "--servers needs a value" get /a --servers
 rule a_switch_takes_no_value 2 "takes no value" create /a --parents=yes
 rule a_number_must_be_one 2 "not '1x'" get /a --timeout 1x
 rule a_number_must_be_in_range 2 "not '0'" get /a --timeout 0
+rule a_duration_needs_a_unit 2 "did you mean 30s or 30ms?" create /a --ttl 30
+rule a_duration_in_a_transaction_needs_a_unit 2 "30s or 30ms" txn "create /a --ttl 30"
+rule a_duration_in_a_pattern_needs_a_unit 2 "5000s or 5000ms" import zookeeper $nowhere --ttl-nodes /a=5000
+rule zero_needs_no_unit 2 "after --" lock /a --wait 0
+export TZ=WEST+5
+rule a_moment_needs_a_zone 2 "'2026-01-31 14:05-05:00' (local time) or '2026-01-31 14:05Z'" get /a --at "2026-01-31 14:05"
+rule a_restore_target_needs_a_zone 2 "needs a time zone" backup restore "$work" /a --to-time 2026-01-31T14:05:00
 rule output_has_two_forms 2 "json or plain" get /a -o yaml
 rule an_argument_may_not_be_missing 2 "usage: tidelock get PATH" get
 rule an_argument_too_many_is_named 2 "'/b'" get /a /b
@@ -63,7 +70,7 @@ rule arguments_of_a_call_must_be_json 2 "not JSON" call a.b "{a:1}"
 rule a_malformed_server_is_named 2 "'no:where'" get /a --servers no:where
 rule a_server_needs_a_port 2 "host:port" get /a --servers 127.0.0.1:
 rule a_version_is_of_one_node 2 "cannot be combined with" delete /a --recursive --version 3 --servers $nowhere
-rule a_ttl_has_an_end 2 "from 1 to 3153600000000" create /a --ttl 3153600000001
+rule a_ttl_has_an_end 2 "from 1ms to 36500d" create /a --ttl 3153600000001ms
 rule lock_needs_a_command 2 "after --" lock /a
 rule bench_needs_an_operation 2 "--op" bench
 rule bench_knows_its_operations 2 "'frob'" bench --op frob
@@ -87,7 +94,7 @@ for op in set get create delete multi mix queue watch; do
 done
 rule nodes_of_an_earlier_run_have_their_size 2 "does not resize them" \
     bench --op get --prepared --size 5
-rule a_delete_of_bench_has_no_warm_up 2 "a warm-up would delete" bench --op delete --warmup 1
+rule a_delete_of_bench_has_no_warm_up 2 "a warm-up would delete" bench --op delete --warmup 1s
 rule a_rate_of_bench_is_not_zero 2 "from 1 to" bench --op set --rate 0
 rule clients_of_bench_are_not_zero 2 "from 1 to" bench --op set --clients 0
 rule bench_has_an_end_of_clients 2 "not '10001'" bench --op set --clients 10001

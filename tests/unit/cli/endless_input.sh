@@ -47,7 +47,7 @@ rule import_rejects_an_endless_object 2 "10000 members" \
 rule import_rejects_a_directory 1 "Is a directory" "tidelock import json directory"
 rule import_accepts_a_large_stream 3 "unreachable" \
     "( ($nodes) | head -n 20000 | awk '{ sub(\"/a\", \"/a\" NR) } 1'; echo '{\"path\":\"/\"}]}') |
-     tidelock import json - --timeout 100"
+     tidelock import json - --timeout 100ms"
 if [ -n "$memory" ]; then
     rule import_rejects_endless_nodes 1 "third of the available memory" \
         "($nodes) | tidelock import json -"
