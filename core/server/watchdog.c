@@ -35,21 +35,29 @@ static struct {
 
 /* --- the clock --- */
 
-/* Where a thread cannot sleep on another one's clock, it polls. */
+static void clock_tick(int64_t ms)
+{
+    atomic_fetch_add_explicit(&cpu.clock.cpu_ms, (uint32_t) (ms < TICK_MS_MAX ? ms : TICK_MS_MAX),
+                              memory_order_relaxed);
+    preempt_poll(TICK_MS_CPU * 1000000);
+}
+
+/* It polls, twice per tick while the loop computes. On a busy machine, a sleep on the loop's own
+ * CPU clock ends hundreds of milliseconds late, and keepalives would miss the election timeout. */
 static void *clock_run(void *unused)
 {
-    const struct timespec tick = { .tv_nsec = TICK_MS_CPU * 1000000L };
+    int64_t tick_ms = clock_ms(cpu.id), poll_ms = tick_ms, used_ms = 0;
 
-    for (int64_t last_ms = clock_ms(cpu.id);;) {
-        if (clock_nanosleep(cpu.id, 0, &tick, NULL) != 0) nanosleep(&tick, NULL);
-        const int64_t now_ms = clock_ms(cpu.id), ms = now_ms - last_ms;
+    for (;;) {
+        const long pause_ms = used_ms > 0 ? TICK_MS_CPU / 2 : TICK_MS_CPU;
 
-        atomic_fetch_add_explicit(&cpu.clock.cpu_ms,
-                                  (uint32_t) (ms < TICK_MS_MAX ? ms : TICK_MS_MAX),
-                                  memory_order_relaxed);
-        last_ms = now_ms;
-        preempt_poll((uint32_t) (ms < TICK_MS_CPU ? ms : TICK_MS_CPU) * 1000000);
-        keepalive_poll((uint32_t) ms);
+        nanosleep(&(struct timespec){ .tv_nsec = pause_ms * 1000000 }, NULL);
+        used_ms = clock_ms(cpu.id) - poll_ms;
+        poll_ms += used_ms;
+        keepalive_poll((uint32_t) used_ms);
+        if (poll_ms - tick_ms < TICK_MS_CPU) continue;
+        clock_tick(poll_ms - tick_ms);
+        tick_ms = poll_ms;
     }
     return unused;
 }

@@ -15,7 +15,7 @@
 
 enum { KEEPALIVE_CPU_MS_MAX = 1000 };
 
-/* On the watchdog's thread, whenever the loop has used another `cpu_ms`. */
+/* On the watchdog's thread, regularly. The loop has used `cpu_ms` since the previous call. */
 void keepalive_poll(uint32_t cpu_ms);
 
 /* The other functions are for the event loop. */

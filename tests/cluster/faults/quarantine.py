@@ -18,8 +18,6 @@ from tidelock import (  # noqa: E402
 begin(180)
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 PROGRAM = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "tidelockd-crashing")
-# The hook's "working" takes 600 ms. A busy machine delays keepalives beyond the default timeouts.
-BELOW_THE_WORK = ("--election-min-ms", "400", "--election-max-ms", "450")
 
 
 class Supervised:
@@ -216,12 +214,12 @@ def a_slow_iteration_does_not_hide_a_slower_one_in_the_log() -> None:
                          for line in one.servers[0].text().splitlines()), "it is logged")
 
 
-def with_tls(*flags: str) -> Supervised:
+def with_tls() -> Supervised:
     folder = make_folder()
     subprocess.run([TIDELOCK, "cert", "new", "prod"], cwd=folder, check=True,
                    stdout=subprocess.DEVNULL)
     return Supervised(3, "--cluster", "prod", "--tls", folder + "/server.pem",
-                      "--access", "closed", *flags, over_sockets=True)
+                      "--access", "closed", over_sockets=True)
 
 
 def term_of(address: str) -> tuple:
@@ -255,13 +253,13 @@ def check_that_work_keeps_the_leader(cluster: Supervised) -> None:
 
 @rule
 def a_long_computation_causes_no_election() -> None:
-    check_that_work_keeps_the_leader(Supervised(3, *BELOW_THE_WORK))
+    check_that_work_keeps_the_leader(Supervised(3))
 
 
 @rule
 @SECURITY.off
 def a_long_computation_causes_no_election_with_tls() -> None:
-    check_that_work_keeps_the_leader(with_tls(*BELOW_THE_WORK))
+    check_that_work_keeps_the_leader(with_tls())
 
 
 @rule
