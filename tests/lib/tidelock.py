@@ -6,6 +6,7 @@ the server or the C client, so that a mistake in theirs is not repeated here. Ev
 and file that it makes is gone when the program ends, however it ends (but for SIGKILL).
 """
 import atexit
+import contextlib
 import faulthandler
 import json
 import os
@@ -378,6 +379,12 @@ def loop_cpu_s(pid):
     return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
 
+def loop_status(pid):
+    """The first word of each line of the kernel's status of a server's event loop."""
+    with open("/proc/{0}/task/{0}/status".format(pid)) as file:
+        return {words[0][:-1]: words[1] for words in map(str.split, file) if len(words) > 1}
+
+
 def memory_kb(pid):
     with open("/proc/%d/status" % pid) as file:
         return int(next(line for line in file if line.startswith("VmRSS")).split()[1])
@@ -520,6 +527,17 @@ class Cluster:
 
     def kill(self, node):
         self.dev("kill", "--node", str(node))
+
+    @contextlib.contextmanager
+    def frozen(self, node):
+        """What is sent to the server in this block is all there when it continues."""
+        pid = self.pid(node)
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            wait_for(lambda: loop_status(pid)["State"] == "T", "the server is frozen")
+            yield
+        finally:
+            os.kill(pid, signal.SIGCONT)
 
     def restart(self, node):
         """Returns when the server listens, which is before it can serve requests."""

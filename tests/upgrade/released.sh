@@ -1,6 +1,7 @@
 #!/bin/sh
 # released.sh [VERSION...] -- builds released versions from this repository's history and prints
-# their build directories, one per line. Default: the previous release.
+# their build directories, one per line. Default: the previous release. Exits with 77 if the history
+# is missing, as in a shallow clone or an unpacked archive.
 #
 # Each release is built once per build directory, without optimization: the compatibility tests
 # measure no speed, and the build is much shorter.
@@ -16,8 +17,9 @@ describe() {
     0.2.0) commit=3d8d43e targets="$targets tidelock-shared tidelock-tls" ;;
     0.3.0) commit=beffa2a7 targets="$targets tidelock-shared tidelock-tls" ;;
     0.4.0) commit=2546e660 targets="$targets tidelock-shared tidelock-tls" ;;
+    0.5.0) commit=6181e57f targets="$targets tidelock-shared tidelock-tls" ;;
     *)
-        echo "released.sh: $1 is not a released version: use 0.1.0, 0.2.0, 0.3.0 or 0.4.0" >&2
+        echo "released.sh: $1 is not a released version: use one of 0.1.0 to 0.5.0" >&2
         exit 2
         ;;
     esac
@@ -26,7 +28,7 @@ describe() {
 build() {
     git cat-file -e "$commit^{commit}" 2>/dev/null || {
         echo "released.sh: commit $commit is not in this clone: run git fetch --unshallow" >&2
-        exit 1
+        exit 77
     }
     mkdir -p "$at/source"
     git archive "$commit" | tar -x -C "$at/source"
@@ -42,7 +44,7 @@ build() {
     touch "$at/built"
 }
 
-[ $# -gt 0 ] || set -- 0.4.0
+[ $# -gt 0 ] || set -- 0.5.0
 for version; do
     describe "$version"
     at=$TIDELOCK_BUILD/released-$commit

@@ -21,12 +21,13 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (
     PATIENT, SECURITY, TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Server, Session,
-    begin, copy_data, free_port, is_alive, make_folder, memory_kb, pack, refusal, rule, run, same,
-    wait_for)
+    begin, copy_data, free_port, is_alive, loop_cpu_s, loop_status, make_folder, memory_kb, pack,
+    refusal, rule, run, same, wait_for)
 
 GROWTH_KB_MAX = 8192
 TLS_CONNECTION_KB = 50  # the buffers of OpenSSL
-WAIT_S_MAX = 3.0
+WAIT_CPU_S_MAX = 3.0
+ASLEEP_SAMPLES_MAX = 70
 STALL_CPU_MS_MAX = 850
 FAILED, USAGE, FOR_NOW = 1, 2, 75
 
@@ -48,29 +49,44 @@ class Bystander(threading.Thread):
         self.session.connection.socket.settimeout(20)
         self.session.write("create", "/bystander", b"")
         self.steps, self.longest, self.failure, self.go_on = 0, 0.0, None, True
+        self.asleep = 0
         self.start()
+        threading.Thread(target=self.sample_sleep, daemon=True).start()
+
+    def sample_sleep(self):
+        """Counts consecutive samples in one sleep. An idle loop wakes for each heartbeat, and a
+        starved one is not asleep."""
+        last, count = None, 0
+        while self.go_on:
+            status = loop_status(target_pid)
+            sleep = status["State"] == "S" and status["voluntary_ctxt_switches"]
+            last, count = sleep, count + 1 if sleep and sleep == last else 0
+            self.asleep = max(self.asleep, count)
+            time.sleep(0.01)
 
     def run(self):
         try:
             while self.go_on:
-                begun = time.monotonic()
+                begun = loop_cpu_s(target_pid)
                 self.session.seq += 1
                 self.session.connection.call("set", "/bystander", b"%d" % self.steps,
                                              session=self.session.id, seq=self.session.seq,
                                              ack=self.session.seq - 1)
                 self.session.connection.call("get", "/bystander")
                 self.steps += 1
-                self.longest = max(self.longest, time.monotonic() - begun)
+                self.longest = max(self.longest, loop_cpu_s(target_pid) - begun)
                 time.sleep(0.002)
         except Exception as e:  # pylint: disable=broad-except
             self.failure = e
 
     def check(self):
-        """It gets on, and never waited for long since the last check."""
+        """It gets on, and since the last check the server has neither computed for long before it
+        responded, nor blocked."""
         mark = self.steps + 3
-        wait_for(lambda: self.failure or self.steps >= mark, "the bystander is served", 10)
+        wait_for(lambda: self.failure or self.steps >= mark, "the bystander is served")
         assert self.failure is None, "the bystander was hit: %r" % self.failure
-        assert self.longest < WAIT_S_MAX, "the bystander waited %.2f s" % self.longest
+        assert self.longest < WAIT_CPU_S_MAX, "the bystander waited %.2f s of CPU" % self.longest
+        assert self.asleep < ASLEEP_SAMPLES_MAX, "the event loop blocked"
         self.longest = 0.0
 
 
@@ -659,10 +675,10 @@ def a_recipe_that_does_not_load_is_not_stored():
                  "the name " + name)
         same(refusal(c, "stat", "/tidelock/recipes/unsound"), "no_node", "nothing is stored")
         same(c.call("call", "sound.f", None)["value"], None, "what was there still runs")
-        begun = time.monotonic()
+        begun = loop_cpu_s(target_pid)
         many = [["create", "/tidelock/recipes/m%d" % i, costly] for i in range(500)]
         same(refusal(c, "multi", many), "over_budget", "many costly ones at once")
-        assert time.monotonic() - begun < 2, "the leader was busy with them"
+        assert loop_cpu_s(target_pid) - begun < 2, "the leader was busy with them"
 
 
 @rule
@@ -678,7 +694,7 @@ def many_endless_recipes_at_once_cost_no_leader_its_reign():
                 assert e.name in ("over_budget", "busy", "resting"), e
     same(cluster.told(target)["round"], told["round"], "round")
     wait_for(lambda: bystander.longest > 0, "the bystander is served")
-    print("# the bystander waited %.2f s for 100 endless runs" % bystander.longest)
+    print("# the bystander waited %.2f s of CPU for 100 endless runs" % bystander.longest)
     bystander.longest = 0.0
     bystander.check()
 

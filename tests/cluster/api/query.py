@@ -4,7 +4,6 @@ what a read there sees, changes nothing, and costs nobody more than its budget.
 import os
 import re
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (PATIENT, Cluster, Connection, Refused, Session, begin, refusal, rule, run,
@@ -134,18 +133,17 @@ def a_value_written_past_the_recipe_is_called_for_not_queried():
         same(c.call("query", "config.get", {"path": "/c"})["value"]["data"], "plain", "query")
 
 
-def read_overtakes_runaways(node, count):
-    """False also if this process stalled, so the caller tries again."""
+def runs_before_a_read(node, runaways):
+    """The server is frozen until all requests have arrived, so only its scheduler decides."""
     with cluster.connect(node) as c, cluster.connect(node) as other:
-        sent = [c.send("query", "q.spin", None, consistency="any" if i % 2 else "strong")
-                for i in range(count)]
-        errors = [c.receive()[2]]
-        other.call("get", "/a")
-        stats = other.call("recipe.stats")["functions"]
-        errors += [c.receive()[2] for _ in sent[1:]]
-        same({error["name"] for error in errors}, {"over_budget"})
-        ran_later = runs_of_spin(other.call("recipe.stats")["functions"]) - runs_of_spin(stats)
-    return ran_later > count / 2
+        before = runs_of_spin(other.call("recipe.stats")["functions"])
+        with cluster.frozen(node):
+            sent = [c.send("query", "q.spin", None, consistency="any") for _ in range(runaways)]
+            read, stats = other.send("get", "/a", consistency="any"), other.send("recipe.stats")
+        other.answer(read)
+        sent += [c.send("query", "q.spin", None) for _ in range(runaways // 2)]
+        same({c.receive()[2]["name"] for _ in sent}, {"over_budget"})
+        return runs_of_spin(other.answer(stats)["functions"]) - before
 
 
 def runs_of_spin(functions):
@@ -157,7 +155,8 @@ def runaways_cost_their_budget_and_no_leader_its_reign():
     leader = cluster.leader()
     before = cluster.told(leader)["round"]
     for node in (leader, cluster.follower()):
-        wait_for(lambda n=node: read_overtakes_runaways(n, 100), "a read overtakes most runaways")
+        runs = runs_before_a_read(node, 60)
+        assert runs < 30, "%d of 60 runaways ran before the read" % runs
     same(cluster.told(leader)["round"], before, "round")
     for node in cluster.nodes:  # the election timeouts are long here, but CPU time shows a stall
         with open(os.path.join(cluster.dir, "node-%d.log" % node), errors="replace") as log:
@@ -168,16 +167,19 @@ def runaways_cost_their_budget_and_no_leader_its_reign():
 @rule
 def a_client_that_leaves_takes_its_queries_with_it():
     node = cluster.follower()
-    for _ in range(5):
-        with cluster.connect(node) as c:
-            for _ in range(100):
-                c.send("query", "q.spin", None, consistency="any")
-    start = time.monotonic()
-    with cluster.connect(node) as c:
-        same(c.call("query", "q.read", "/a")["value"], c.call("get", "/a")["data"].decode(),
-             "value")
-    assert time.monotonic() - start < 5, "the queries of the dead were run"
-    assert cluster.told(node), "it is gone"
+    with cluster.connect(node) as stays:
+        before = runs_of_spin(stays.call("recipe.stats")["functions"])
+        leaving = [cluster.connect(node) for _ in range(5)]
+        connections = stays.call("status")["connections"]
+        with cluster.frozen(node):
+            for c in leaving:
+                for _ in range(100):
+                    c.send("query", "q.spin", None, consistency="any")
+                c.close()
+        wait_for(lambda: stays.call("status")["connections"] <= connections - 5, "they have left")
+        same(stays.call("query", "q.read", "/a")["value"], stays.call("get", "/a")["data"].decode())
+        runs = runs_of_spin(stays.call("recipe.stats")["functions"]) - before
+    assert runs < 250, "%d of their 500 queries ran" % runs
 
 
 @rule

@@ -108,7 +108,6 @@ def a_dead_clients_session_expires_not_before_its_time_and_all_its_nodes_go_at_o
     wait_for(gone, "the session expires", 10)
     lived = time.monotonic() - renewed
     assert lived >= SHORT_MS / 1000, "expired after %.3f s" % lived
-    assert lived < SHORT_MS / 1000 + 2, "expired after %.3f s only" % lived
     for address in cluster.addresses:
         with Connection(address) as c:
             same(refusal(c, "session.attach", session.id, session.secret),

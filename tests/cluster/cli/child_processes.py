@@ -119,15 +119,13 @@ def what_a_command_leaves_in_the_background_keeps_the_lock() -> None:
 @rule
 def who_kills_by_the_jobs_name_kills_no_guardian() -> None:
     """After `pkill -9 -f JOB`, the job's children are still stopped promptly, before the next
-    holder gets the lock."""
+    holder gets the lock. The session would outlast the test, so the guardian must end it."""
     script = write("nightly.sh", "sh -c 'echo $$ >%s; exec sleep 60'; true" % path("n.pid"))
-    holder = start(TIDELOCK, "lock", "/n", "--", "sh", script)
+    holder = start(TIDELOCK, "lock", "/n", "--session-timeout", "10m", "--", "sh", script)
     wait_for(lambda: read("n.pid").endswith("\n"), "the job is at work")
     subprocess.run(["pkill", "-9", "-f", script], check=True)
-    began = time.monotonic()
     look = "kill -0 %s 2>/dev/null" % read("n.pid").strip()
     same(cli("lock", "/n", "--", "sh", "-c", look)[0], 1, "what it had started")
-    assert time.monotonic() - began < 8, "its session was left to expire"
     finish(holder)
 
 

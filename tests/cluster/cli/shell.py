@@ -12,7 +12,6 @@ import shutil
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -123,9 +122,8 @@ def nothing_is_said_when_no_server_answers() -> None:
         silent.bind(("127.0.0.1", 0))
         silent.listen()
         for port in (silent.getsockname()[1], 1):
-            begun = time.monotonic()
-            same(completed("--servers", "127.0.0.1:%d" % port, "get", "/"), [], "candidates")
-            assert time.monotonic() - begun < 3, "it is waited for"
+            flags = "--servers", "127.0.0.1:%d" % port, "--timeout", "10m"  # not for completions
+            same(completed(*flags, "get", "/"), [], "candidates")
 
 
 def in_bash(*words: str) -> str:

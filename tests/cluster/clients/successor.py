@@ -103,8 +103,7 @@ def a_client_leaves_a_server_that_has_stopped_answering():
         process = start(4000, servers=cluster.nodes[node])
         os.kill(cluster.pid(node), signal.SIGSTOP)  # connections to it are still accepted
         try:
-            waited = seconds(lambda: process.do('assert(client:create("/stopped"))'))
-            assert waited < 4, "it took %.1f s" % waited
+            process.do('assert(client:create("/stopped"))')  # fails if the session expires first
         finally:
             os.kill(cluster.pid(node), signal.SIGCONT)
         process.do('assert(client:delete("/stopped"))')
@@ -129,12 +128,12 @@ def a_client_finds_its_server_again_when_all_have_come_back():
 @rule
 def one_that_is_started_again_has_its_lock_at_once():
     path = new_session_file()
-    first = start(30000, path)
+    first = start(600000, path)  # this session would outlast the test
     token = int(first.do(LOCK % "/again"))
     same(stat.S_IMODE(os.stat(path).st_mode), 0o600, "mode")
     first.kill()
     second = start(30000, path)
-    assert seconds(lambda: second.do(LOCK % "/again")) < 15, "it waited for the old session"
+    second.do(LOCK % "/again")
     assert int(second.do("return held.token")) > token, "the token did not rise"
     second.kill()
 
@@ -165,14 +164,14 @@ def ephemeral_nodes_are_gone_before_the_successor_is_ready():
 def a_takeover_gets_done_while_the_leader_dies():
     path = new_session_file()
     for _ in range(3):
-        first = start(30000, path)
+        first = start(600000, path)
         first.do(LOCK % "/dying")
         first.kill()
         second = Lua(cluster.servers)
         leader = cluster.leader()
         cluster.kill(leader)
         same(connect(second, 30000, path), "open", "client")
-        assert seconds(lambda: second.do(LOCK % "/dying")) < 15, "it waited"
+        second.do(LOCK % "/dying")
         second.do("client:close()")
         cluster.restart(leader)
 

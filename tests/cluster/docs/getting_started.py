@@ -13,13 +13,14 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from console import check_page, matches  # noqa: E402
 from lua_process import environment, sanitizer  # noqa: E402
-from tidelock import BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same  # noqa: E402
+from tidelock import BIN, TIDELOCK, Cluster, Skip, begin, make_folder, rule, run, same  # noqa: E402
 
 ROOT = os.path.realpath(os.path.join(HERE, "../../.."))
 BUILD = os.environ["TIDELOCK_BUILD"]
 MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
     else "-lmsgpackc"  # the library was renamed in version 6
 TOOLS = {"python": "python3", "js": "node", "go": "go", "java": "mvn"}
+MISSING = [language for language, tool in TOOLS.items() if not shutil.which(tool)]
 
 begin(600)  # the first run downloads and compiles the libraries' dependencies
 cluster = Cluster(1)
@@ -98,10 +99,14 @@ def shell(page: str) -> str:
 
 
 def languages() -> list[str]:
-    missing = [name for name, tool in TOOLS.items() if not shutil.which(tool)]
-    if missing:
-        print("# SKIP because tools are missing: " + ", ".join(missing))
-    return [name for name in ("python", "js", "go", "java", "lua", "c") if name not in missing]
+    return [name for name in ("python", "js", "go", "java", "lua", "c") if name not in MISSING]
+
+
+@rule
+def the_other_rules_cover_every_language() -> None:
+    if MISSING:
+        raise Skip("tools are missing for " + ", ".join(MISSING))
+    same(len(languages()), 6, "languages")
 
 
 @rule

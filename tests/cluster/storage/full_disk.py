@@ -12,11 +12,10 @@ import shutil
 import signal
 import subprocess
 import sys
-from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
-from tidelock import (PATIENT, SECURITY, TIDELOCK, Closed, Connection, Refused,  # noqa: E402
+from tidelock import (PATIENT, SECURITY, TIDELOCK, Closed, Cluster, Connection,  # noqa: E402
                       Server, Skip, begin, free_port, make_folder, refusal, rule, run, same,
                       wait_for, wait_reads)
 import zk_client as zk  # noqa: E402
@@ -122,31 +121,30 @@ def wait_taken(c: Connection) -> None:
              "writes are taken again", SOON)
 
 
-def served(c: Connection, method: str, *args: Any, **options: Any) -> Any:
-    """The result, or the name of the error. A leader whose disk fills up hands over, and requests
-    fail with no_quorum if the successor's sync is slow."""
-    def outcome() -> list[Any]:
-        try:
-            return [c.call(method, *args, **options)]
-        except Refused as error:
-            return [] if error.name == "no_quorum" else [error.name]
-    return wait_for(outcome, "a leader serves " + method, SOON)[0]
+def fill_all(disks: Disks) -> None:
+    """A leader whose disk fills up hands over. That ends when it finds all disks full."""
+    def settled() -> bool:
+        told = [Cluster.told_at(address) for address in disks.clients.values()]
+        return (all(t and all(m["disk_full"] for m in t["members"].values()) for t in told)
+                and len({(t["leader"], t["round"]) for t in told}) == 1
+                and any(t["serving"] for t in told))
 
-
-def succeeds(c: Connection, method: str, *args: Any, **options: Any) -> Any:
-    result = served(c, method, *args, **options)
-    assert not isinstance(result, str), "%s %r fails with %s" % (method, args, result)
-    return result
+    for node in disks.ids:
+        disks.fill(node)
+    for node in disks.ids:
+        with Connection(disks.clients[node]) as other:
+            wait_refused(other)
+    wait_for(settled, "all servers know that all disks are full, and follow one leader")
 
 
 def go_on_without_room(c: Connection, first: int, end: int) -> None:
     """Checks the operations that must work on a full disk."""
-    opened = succeeds(c, "session.open", timeout_ms=20000)
+    opened = c.call("session.open", timeout_ms=20000)
     for number in range(first, end):
-        succeeds(c, "delete", name_of(number))
-        same(served(c, "get", name_of(number)), "no_node", "a strong read")
-    succeeds(c, "session.renew", opened["id"])
-    succeeds(c, "session.close", opened["id"])
+        c.call("delete", name_of(number))
+        same(refusal(c, "get", name_of(number)), "no_node", "a strong read")
+    c.call("session.renew", opened["id"])
+    c.call("session.close", opened["id"])
 
 
 @rule
@@ -155,11 +153,9 @@ def on_full_disks_deletes_sessions_and_strong_reads_go_on_everywhere() -> None:
     disks = Disks(3)
     with Connection(disks.clients[1]) as c:
         create_many(c, 0, 300)
-        for node in disks.ids:
-            disks.fill(node)
+        fill_all(disks)
         for node in disks.ids:
             with Connection(disks.clients[node]) as other:
-                wait_refused(other)
                 go_on_without_room(other, 100 * (node - 1), 100 * node - 50)
         for node in disks.ids:
             disks.free(node)
@@ -181,11 +177,7 @@ def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> N
         waiter = c.send("call", "lock.acquire", {"path": "/l"}, session=session, seq=1)
         wait_for(lambda: c.call("query", "lock.state", {"path": "/l"})["value"]["waiting"],
                  "the call waits")
-        for node in disks.ids:
-            disks.fill(node)
-        for node in disks.ids:
-            with Connection(disks.clients[node]) as other:
-                wait_refused(other)
+        fill_all(disks)
         same(holder.do('local _, e = c:create("/x", "x"); return e.code .. tostring(e.maybe_done)'),
              "disk_fullfalse", "the holder's write")
         done = subprocess.run([TIDELOCK, "lock", "--servers", servers, "/free", "--", "true"],
@@ -212,11 +204,7 @@ def on_full_disks_a_zookeeper_client_resumes_its_session_and_deletes() -> None:
     same(client.do(zk.CREATE, zk.create("/mine", flags=zk.EPHEMERAL))[0], zk.OK, "a create")
     with Connection(disks.clients[1]) as c:
         create_many(c, 0, resumes)
-        for node in disks.ids:
-            disks.fill(node)
-        for node in disks.ids:
-            with Connection(disks.clients[node]) as other:
-                wait_refused(other)
+        fill_all(disks)
         for number in range(resumes):
             client.connect()  # to the next server
             same(client.do(zk.CREATE, zk.create("/more"))[0], zk.QUOTA_EXCEEDED, "a create")

@@ -3,6 +3,7 @@
  * Method: async_rig.h. The program of each test is a loop, so what has to happen by itself
  * must come out of it. */
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "tests/lib/client/async_rig.h"
@@ -149,13 +150,18 @@ static void a_call_that_cannot_be_sent_ends_in_time(void)
 {
     tl_client *c =
         async_open_client(&(tl_options){ .servers = async_dead_address, .timeout_ms = 60 });
-    const int64_t before = (int64_t) os_ms(CLOCK_MONOTONIC);
+    tl_client *patient = async_open_client(
+        &(tl_options){ .servers = async_dead_address, .timeout_ms = 600000 });
 
     async_forget();
+    tl_get_async(patient, "/a", async_note, NULL);
+    IS(tl_process(patient), TL_OK);
     tl_get_async(c, "/a", async_note, NULL);
     RUN_UNTIL(c, async_told.times == 1);
     IS(async_told.code, TL_UNREACHABLE);
-    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before < 5000);
+    IS(tl_process(patient), TL_OK);
+    IS(async_told.times, 1);
+    tl_close(patient);
     tl_close(c);
 }
 
@@ -176,10 +182,12 @@ static void it_tells_whether_a_server_serves_it(void)
 static void processing_never_waits(void)
 {
     tl_client *c = async_open_client(&(tl_options){ .servers = async_dead_address });
-    const int64_t before = (int64_t) os_ms(CLOCK_MONOTONIC);
+    struct rusage before, after;
 
+    IS(getrusage(RUSAGE_THREAD, &before), 0);
     for (int i = 0; i < 1000; i++) IS(tl_process(c), TL_OK);
-    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before < 2000);
+    IS(getrusage(RUSAGE_THREAD, &after), 0);
+    OK(after.ru_nvcsw - before.ru_nvcsw < 20); /* how often the thread has slept */
     tl_close(c);
 }
 

@@ -65,13 +65,13 @@ static void a_session_ends_by_the_local_clock_when_no_server_answers(void)
     open_session();
     async_mute = true;
     tl_lock_acquire_async(session_client, "/late", 0, async_note, NULL);
-    const int64_t before = (int64_t) os_ms(CLOCK_MONOTONIC);
-
-    RUN_UNTIL(session_client, states_count == 3);
+    OK(tl_session_left_ms(session_client) <= SESSION_MS);
+    RUN_UNTIL(session_client, tl_session_left_ms(session_client) == 0);
+    IS(tl_process(session_client), TL_OK);
+    IS(states_count, 3);
     IS(states[1], TL_SESSION_JEOPARDY);
     IS(states[2], TL_SESSION_OVER);
     IS(left_when_told[2], 0);
-    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before <= SESSION_MS * 11 / 8);
     IS(async_told.times, 1);
     IS(async_told.code, TL_SESSION_EXPIRED);
     async_mute = false;
