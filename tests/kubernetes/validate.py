@@ -28,7 +28,7 @@ folder = make_folder()
 shutil.copytree(generate.EXAMPLE, folder, dirs_exist_ok=True)
 plane = ControlPlane(folder)
 attempt, do = plane.attempt, plane.do
-PREVIOUS_RELEASE = "2546e660"
+PREVIOUS_RELEASE = "6181e57f"
 TEMPLATE = "helm template tidelock chart --set image=a "
 UPGRADE = "helm upgrade tidelock ./chart -f values.yaml "
 namespace = ""

@@ -11,17 +11,19 @@ import time
 from pathlib import Path
 from typing import Callable, Dict, List, Optional, Sequence
 
-from tidelock import (BIN, Closed, Connection, Refused, Server, Session, free_port, make_folder,
-                      same, wait_for)
+from tidelock import (BIN, Closed, Connection, Refused, Server, Session, Skip, free_port,
+                      make_folder, same, wait_for, wait_reads)
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 NEW = BIN
 
 
-def released(version: str = "0.4.0") -> str:
+def released(version: str = "0.5.0") -> str:
     """The directory with the programs of a release. Builds them on first use."""
     script = os.path.join(HERE, "../upgrade/released.sh")
     done = subprocess.run(["sh", script, version], capture_output=True, text=True, check=False)
+    if done.returncode == 77:
+        raise Skip("it needs the Git history, to build release " + version)
     assert done.returncode == 0, done.stderr
     return os.path.join(done.stdout.strip(), "bin")
 
@@ -89,6 +91,7 @@ class Mixed:
         goal = max(t["applied"] for t in map(self.told, self.nodes) if t)
         wait_for(lambda: (self.told(node) or {"applied": 0})["applied"] >= goal,
                  "server %d has caught up" % node, 30)
+        wait_reads(self.admin_socket(node))
 
     def admin_socket(self, node: int) -> str:
         return "unix:" + os.path.join(self.data(node), "admin.sock")

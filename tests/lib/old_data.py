@@ -78,6 +78,12 @@ def contents(address):
         return nodes, [[q["path"], q["nodes"], q["bytes"]] for q in c.call("quota.list")["quotas"]]
 
 
+def history_of(connection, path):
+    """The changes of a node, the newest first."""
+    return [[change["zxid"], change["kind"], change["time_ms"]]
+            for change in connection.call("history", path)["changes"] if change["kind"] != "gap"]
+
+
 def zookeeper_client(cluster, node, login=b""):
     # The log is written asynchronously, and also has the lines of earlier processes.
     line = r" zookeeper=(\S+) .* pid=%d\n" % cluster.running[node].pid

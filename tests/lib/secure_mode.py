@@ -34,7 +34,6 @@ OWN_SETTINGS = {
     "api/history.py": "it secures its servers itself",
     "api/revert.py": "it secures its servers itself",
     "api/recipe_plan.py": "it secures its servers itself",
-    "api/lock_delay_releases.py": "it starts released servers itself",
     "cli/json_output.py": "its ZooKeeper commands have no TLS",
     "cli/lost_lock.py": "it secures its servers itself",
     "faults/slow_links.py": "it configures TLS itself",

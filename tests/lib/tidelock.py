@@ -599,7 +599,18 @@ def rule(function):
 
 
 class Skip(Exception):
-    """Raised by a rule that cannot run on this machine, with the reason."""
+    """Raised with the reason by a rule that cannot run on this machine, or before run() by a whole
+    file."""
+
+
+def _skip_file(kind, error, trace):
+    if kind is not Skip:
+        return sys.__excepthook__(kind, error, trace)
+    print("1..0 # SKIP %s" % error, flush=True)
+    sys.exit(0)
+
+
+sys.excepthook = _skip_file
 
 
 def same(got, want, what="value"):

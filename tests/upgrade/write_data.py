@@ -12,8 +12,8 @@ import msgpack
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 import zk_client as zk  # noqa: E402
 from mixed import Mixed, released  # noqa: E402
-from old_data import (ANNS, DATA, ZOOKEEPER, contents, fill, token_with_session_file,  # noqa: E402
-                      zookeeper_client)
+from old_data import (ANNS, DATA, ZOOKEEPER, contents, fill, history_of,  # noqa: E402
+                      token_with_session_file, zookeeper_client)
 from tidelock import Connection, Session, begin, rule, run, same, wait_for  # noqa: E402
 
 SMALL = ("--log-segment-bytes", "262144")
@@ -69,13 +69,17 @@ def everything(version, level, servers, acls=2):
     session = fill(cluster.addresses)
     facts = {"protected": [] if is_first else protect(cluster, acls)}
     if not is_first:
-        cluster.succeed(old, "backup", "save", "backup")
+        cluster.succeed(old, "backup", "save", "backup", "--servers", cluster.admin_socket(1))
     session.write("create", "/later", b"only in the archive")
     cluster.roll(1, old) if servers > 1 else cluster.restart(1, old)
     session.write("create", "/last", b"only in the log")
     facts["token"] = token_with_session_file(old, cluster, os.path.join(cluster.dir, "session"))
     cluster.wait_equal()
-    facts["contents"] = contents(cluster.addresses[0])
+    if level >= 4:
+        with Connection(cluster.addresses[0]) as c:
+            facts["history"] = {path: history_of(c, path) for path in ("/a", "/large", "/later")}
+        facts["level"] = level
+    facts["contents"] = contents(cluster.addresses[0] if is_first else cluster.admin_socket(1))
     return cluster, dict(facts, session=[session.id, session.secret, session.seq])
 
 
@@ -132,6 +136,8 @@ WRITERS = {
     "0.2.0-migration": halfway_migration,
     "0.3.0": lambda: everything("0.3.0", 3, 1),
     "0.3.0-crashing": crashing_session,
+    "0.4.0": lambda: everything("0.4.0", 3, 3),
+    "0.5.0": lambda: everything("0.5.0", 4, 1),
 }
 
 

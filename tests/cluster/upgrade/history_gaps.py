@@ -1,16 +1,34 @@
-"""history_gaps.py -- node history beside the previous release, and under a size limit."""
+"""history_gaps.py -- node history beside the previous release, with gaps, and at its size limit."""
+import contextlib
 import os
+import shutil
 import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
-from tidelock import Connection, begin, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import Connection, begin, refusal, rule, run, same, wait_for, wait_reads  # noqa: E402
 
 begin(900)  # the previous release may have to be built first
 OLD = released()
 cluster = Mixed([OLD] * 3)
 cluster.roll(1, NEW)
+
+
+@contextlib.contextmanager
+def without_history():
+    """Afterwards, the server has the journal that it had before."""
+    journal = os.path.join(cluster.data(1), "history")
+    cluster.stop(1)
+    os.rename(journal, os.path.join(cluster.dir, "journal"))
+    cluster.start(1, NEW)
+    wait_reads(cluster.nodes[1])
+    yield
+    cluster.stop(1)
+    shutil.rmtree(journal)
+    os.rename(os.path.join(cluster.dir, "journal"), journal)
+    cluster.start(1, NEW)
+    wait_reads(cluster.nodes[1])
 
 
 def kinds(path):
@@ -19,13 +37,24 @@ def kinds(path):
 
 
 @rule
-def the_time_in_which_the_previous_release_ran_is_a_gap():
+def both_releases_continue_the_journal_of_the_other():
+    with Connection(cluster.nodes[1]) as c:
+        zxids = [c.call("create", "/both", b"0")["zxid"]]
+    for programs in OLD, NEW:
+        cluster.roll(1, programs)
+        with Connection(cluster.nodes[1]) as c:
+            zxids.append(c.call("set", "/both", b"%d" % len(zxids))["zxid"])
+            same([c.call("history.get", "/both", zxid=zxid)["data"] for zxid in zxids],
+                 [b"%d" % number for number in range(len(zxids))])
+    same(kinds("/both")[:3], ["set", "set", "create"])
+
+
+@rule
+def the_time_without_history_is_a_gap():
     with Connection(cluster.nodes[1]) as c:
         zxid = c.call("create", "/a", b"1")["zxid"]
-    cluster.roll(1, OLD)
-    with Connection(cluster.nodes[1]) as c:
+    with without_history(), Connection(cluster.nodes[1]) as c:
         c.call("set", "/a", b"2")
-    cluster.roll(1, NEW)
     with Connection(cluster.nodes[1]) as c:
         c.call("set", "/a", b"3")
         same(refusal(c, "history.get", "/a", zxid=zxid), "lagged")
@@ -40,9 +69,8 @@ def a_subtree_that_is_deleted_soon_after_a_gap_is_reverted():
         return cluster.command(NEW, "--servers", cluster.nodes[1], *words)
 
     tidelock("create", "/older/a", "1", "--parents")
-    cluster.roll(1, OLD)
-    tidelock("set", "/older/a", "2")
-    cluster.roll(1, NEW)
+    with without_history():
+        tidelock("set", "/older/a", "2")
     tidelock("create", "/newer/a", "2", "--parents")
     for top in "/newer", "/older":
         tidelock("delete", top, "--recursive")

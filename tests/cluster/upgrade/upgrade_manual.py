@@ -1,4 +1,4 @@
-"""upgrade_manual.py -- the programs that the manual of release 0.4.0 prints work with this build.
+"""upgrade_manual.py -- the programs that the manual of release 0.5.0 prints work with this build.
 
 Method: the release's own tests run the code blocks of its pages, in a tree that has this build's
 programs and libraries in place of the release's.
@@ -16,7 +16,7 @@ from mixed import NEW, released, share_caches  # noqa: E402
 from tidelock import Skip, begin, make_folder, rule, run, same  # noqa: E402
 
 begin(1200)
-NEW_BUILD, OLD_SOURCE = Path(NEW).resolve().parent, Path(released("0.4.0")).parents[1] / "source"
+NEW_BUILD, OLD_SOURCE = Path(NEW).resolve().parent, Path(released()).parents[1] / "source"
 top = Path(make_folder())
 for name in ("docs", "examples", "tests", "recipes"):
     shutil.copytree(OLD_SOURCE / name, top / name, symlinks=True)
@@ -29,17 +29,9 @@ for built in NEW_BUILD.iterdir():
     if built.name != "clients":
         (top / "build" / built.name).symlink_to(built)
 share_caches(top / "build")
-# The upgrade step for the example whose name is now built in.
-page = top / "examples/recipes/README.md"
-page.write_text(page.read_text().replace("put partitions.lua", "put --shipped partitions.lua"))
 # The upgrade step for durations.
 for file in [*top.glob("docs/**/*.md"), *top.glob("examples/**/*.sh")]:
     file.write_text(re.sub(r"(--(timeout|max-hold) [1-9]\d*)\b", r"\1ms", file.read_text()))
-# That test, unlike the manual, expects `dev start` to print nothing on standard error.
-readme = top / "tests/cluster/docs/readme.py"
-readme.write_text(readme.read_text().replace(
-    "(done.returncode, done.stderr),",
-    '(done.returncode, re.sub(".*the admin page is at .*\\n", "", done.stderr)),'))
 
 
 def run_released(script):

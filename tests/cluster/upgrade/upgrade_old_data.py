@@ -1,5 +1,5 @@
 """upgrade_old_data.py -- the data directories, backups, archives and session files of releases
-0.1.0 to 0.3.0 open whole, and are migrated before they are served.
+0.1.0 to 0.5.0 open whole, and are migrated before they are served.
 
 Method: the files that those releases wrote, in tests/upgrade/data.
 """
@@ -13,13 +13,13 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import zk_client as zk  # noqa: E402
-from mixed import NEW, released  # noqa: E402
+from mixed import NEW  # noqa: E402
 from old_data import (ZOOKEEPER, OldCluster, check_old_entries_work, contents,  # noqa: E402
-                      token_with_session_file, zookeeper_client)
-from tidelock import (TIDELOCK, TIDELOCKD, Closed, Connection, Refused, Server,  # noqa: E402
-                      Session, begin, free_port, rule, run, same, wait_for)
+                      history_of, token_with_session_file, zookeeper_client)
+from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session,  # noqa: E402
+                      begin, free_port, rule, run, same, wait_for)
 
-BACKED_UP = ("0.2.0-level-1", "0.2.0-level-2", "0.3.0")
+BACKED_UP = ("0.2.0-level-1", "0.2.0-level-2", "0.3.0", "0.4.0", "0.5.0")
 seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
 print("# SEED=%d" % seed)
 random.seed(seed)
@@ -38,7 +38,7 @@ def check_whole(cluster):
     cluster.leader()
     for node in cluster.nodes:
         same(list(contents(cluster.admin_socket(node))), cluster.facts["contents"], "the tree")
-    same(cluster.levels() + cluster.levels("level_stored"), [3] * 2 * len(cluster.nodes), "levels")
+    same({*cluster.levels(), *cluster.levels("level_stored")}, {cluster.facts.get("level", 3)})
     check_acls(cluster, max(cluster.nodes))
 
 
@@ -76,28 +76,16 @@ def the_migration_survives_sigkill():
         cluster.close()
 
 
-def is_served(address):
-    try:
-        with Connection(address, 1) as c:
-            return bool(c.call("get", "/a", consistency="any"))
-    except (Closed, Refused):
-        return False
-
-
 @rule
-def beside_0_4_0_at_an_old_level_a_server_waits_for_upgrade_finish():
-    cluster = OldCluster("0.2.0-level-2", *ZOOKEEPER)
-    for node in 1, 2:
-        cluster.start(node, released())
+def the_history_of_0_5_0_opens_whole():
+    cluster = OldCluster("0.5.0")
+    cluster.start_all(NEW)
     cluster.leader()
-    cluster.start(3, NEW)
-    wait_for(lambda: "run `tidelock upgrade finish`" in cluster.text(3), "the log names the step")
-    same(cluster.levels(), [2] * 3, "levels")
-    same([is_served(address) for address in cluster.addresses], [True, True, False])
-    done = cluster.command(NEW, "upgrade", "finish")  # level 4 must wait for the others
-    same((done.returncode, "raised to 3" in done.stderr), (5, True), done.stderr)
-    wait_for(lambda: is_served(cluster.addresses[2]), "the upgraded server serves", 60)
-    check_whole(cluster)
+    with Connection(cluster.admin_socket(1)) as c:
+        for path, changes in cluster.facts["history"].items():
+            same(history_of(c, path), changes, "the history of " + path)
+        created = cluster.facts["history"]["/a"][-1][0]
+        same(c.call("history.get", "/a", zxid=created)["data"], b"one", "the first value")
     cluster.close()
 
 

@@ -1,7 +1,7 @@
-"""upgrade_secured.py -- a secured cluster of release 0.4.0 is upgraded under load, rolled back
+"""upgrade_secured.py -- a secured cluster of release 0.5.0 is upgraded under load, rolled back
 and upgraded again. Its certificates, users, permissions, access files and locks keep working.
 
-Method: release 0.4.0 creates all of them. Two workers, one with each version of `tidelock`, then
+Method: release 0.5.0 creates all of them. Two workers, one with each version of `tidelock`, then
 increment a counter and take a lock as a user with minimal permissions. No command may fail. One
 more lock is held from the start to the end.
 """
@@ -16,7 +16,7 @@ from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import Connection, adopt, begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
 begin(300)
-OLD = released("0.4.0")
+OLD = released()
 keys = make_folder()
 subprocess.run([os.path.join(OLD, "tidelock"), "cert", "new", "prod"], cwd=keys, check=True,
                capture_output=True)
@@ -101,7 +101,7 @@ def every_increment_was_applied_once() -> None:
 
 
 @rule
-def release_0_4_0_reads_an_access_file_of_this_build() -> None:
+def the_previous_release_reads_an_access_file_of_this_build() -> None:
     cluster.succeed(NEW, "user", "add", *BOSS, "web", "--to", "new.access")
     cluster.succeed(OLD, "ls", "--access", "new.access", "/web")
 

@@ -1,5 +1,5 @@
-"""lock_delay_releases.py -- terms, permits and read-write locks stay exclusive and can be released
-when the leadership moves between release 0.4.0, which gives them no lock delay, and this one."""
+"""upgrade_grants.py -- terms, permits and read-write locks stay exclusive and can be released
+when the leadership moves between the previous release and this one."""
 import os
 import sys
 
@@ -8,7 +8,7 @@ from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import Session, begin, rule, run, same  # noqa: E402
 
 begin(300)
-OLD = released("0.4.0")
+OLD = released()
 cluster = Mixed([OLD])
 session = Session(cluster.addresses, 60000)
 # The holder's function, its rival's, the function that releases, and further arguments.
