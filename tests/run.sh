@@ -1,12 +1,14 @@
 #!/bin/sh
 # Installs what is missing, builds, and runs tests through prove. tests/README.md has the details.
-#   sh tests/run.sh                    everything
-#   sh tests/run.sh quick              a selection that takes less than two minutes
+#   sh tests/run.sh                    the default selection, which takes a few minutes
+#   sh tests/run.sh all                everything; `rest` is what the default selection leaves out
 #   sh tests/run.sh unit cluster/api   these directories of tests/
 #   sh tests/run.sh t_paxos session    these tests
 # The build goes to ./build (TIDELOCK_BUILD names another). SIM_SEEDS: how many seeds.
 set -eu
 cd "$(dirname "$0")/.."
+
+marked() { sh tests/lib/marked.sh "$@"; }
 
 all_tests() {
     for file in tests/sim/*.sh tests/cluster/*/*.sh tests/cluster/*/*.py tests/project/*.sh \
@@ -16,33 +18,11 @@ all_tests() {
     done
 }
 
-quick_tests() {
-    all_tests | grep '^tests/\(unit\|sim\)/' |
-        grep -vE '/(t_exhaust|t_log_flips|t_guardian|t_state_crash|t_disk_sweep|endless_input)\.'
-    all_tests | grep -E '/(project/(layers|links|reference)|api/(waiting|protocol_basics)|clients/lua)\.'
-}
-
-# These are long, only compute and have no deadlines. In the whole suite they run at a low priority
-# beside the others, in the time in which the tests of processes wait.
-computing='^tests/sim/|/(find_library|guide|explore_built_in|t_exhaust|t_paxos_storm)\.'
-
-run_tests() { # JOBS FILES
-    jobs=$1 list=$2
-    set --
-    for file in $list; do
-        case "$file" in
-        *.c) set -- "$@" "$TIDELOCK_BUILD/tests/$(basename "$file" .c)" ;;
-        *) set -- "$@" "$file" ;;
-        esac
-    done
-    # shellcheck disable=SC2086  # a command, or nothing
-    ${launcher:-} prove --jobs "$jobs" --timer --exec tests/lib/exec.sh "$@"
-}
-
 select_tests() {
     case "$1" in
     all) all_tests ;;
-    quick) quick_tests ;;
+    default) all_tests | marked default | marked rest -v ;;
+    rest) all_tests | grep -vxF "$(select_tests default)" ;;
     *) all_tests | awk -v name="${1%/}" '
             { path = $0; sub(/\.[a-z]+$/, "", path) }
             index("/" path "/", "/" name "/") || $0 == name { print; found = 1 }
@@ -53,49 +33,60 @@ select_tests() {
     esac
 }
 
-[ "$*" != quick ] || export SIM_SEEDS="${SIM_SEEDS:-100}" SCENARIO_SEEDS="${SCENARIO_SEEDS:-1}"
-[ $# -gt 0 ] || set -- all
+build() {
+    export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}" # of a new build; a quarter faster than make
+    # shellcheck disable=SC2086  # options are words
+    cmake -S . -B "$TIDELOCK_BUILD" ${TIDELOCK_CMAKE:-} >/dev/null
+    # A C test is a target of its own. A script may use any program.
+    targets=$(echo "$files" | sed -n 's|.*/\(.*\)\.c$|\1|p')
+    ! echo "$files" | grep -qv '\.c$' || targets="$targets test-programs"
+    # shellcheck disable=SC2086  # a list of targets
+    cmake --build "$TIDELOCK_BUILD" -j "$(nproc)" --target $targets >"$TIDELOCK_BUILD/build.log" 2>&1 || {
+        cat "$TIDELOCK_BUILD/build.log"
+        exit 1
+    }
+}
+
+# Compilers would starve the tests of processes. Where one of these builds fails, its tests say why.
+build_others() {
+    case "$files" in *tests/cluster/upgrade/*) sh tests/upgrade/released.sh || true ;; esac
+    case "$files" in *tests/cluster/clients/*.sh*)
+        for language in python javascript go java; do "tests/clients/$language/run" driver & done
+        wait
+        ;;
+    esac
+}
+
+run_tests() { # JOBS FILES
+    [ -n "$2" ] || return 0
+    # shellcheck disable=SC2046  # the paths contain no spaces
+    prove --jobs "${TIDELOCK_TEST_JOBS:-$1}" --timer --exec tests/lib/exec.sh \
+        $(echo "$2" | marked long) $(echo "$2" | marked long -v)
+}
+
+[ $# -gt 0 ] || set -- default
 files=$(for name; do select_tests "$name"; done)
 [ -z "${TIDELOCK_TEST_EXCEPT:-}" ] || files=$(echo "$files" | grep -vE "$TIDELOCK_TEST_EXCEPT")
 part=${TIDELOCK_TEST_PART:-1/1}
 files=$(echo "$files" | awk -v k="${part%/*}" -v n="${part#*/}" '!seen[$0]++ && ++count % n == k % n')
 
 [ -n "${TIDELOCK_SKIP_PACKAGES:-}" ] || sh .ci/packages build test
-TIDELOCK_BUILD=${TIDELOCK_BUILD:-$PWD/build}
-export TIDELOCK_BUILD
-export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}" # of a new build; a quarter faster than make
-# shellcheck disable=SC2086  # options are words
-cmake -S . -B "$TIDELOCK_BUILD" ${TIDELOCK_CMAKE:-} >/dev/null
-# A C test is a target of its own. A script may use any program.
-targets=all
-echo "$files" | grep -qv '\.c$' || targets=$(echo "$files" | sed 's|.*/||; s|\.c$||')
-# shellcheck disable=SC2086  # a list of targets
-cmake --build "$TIDELOCK_BUILD" -j "$(nproc)" --target $targets >"$TIDELOCK_BUILD/build.log" 2>&1 || {
-    cat "$TIDELOCK_BUILD/build.log"
-    exit 1
-}
+export TIDELOCK_BUILD="${TIDELOCK_BUILD:-$PWD/build}"
+echo "building in $TIDELOCK_BUILD"
+build
+build_others >>"$TIDELOCK_BUILD/build.log" 2>&1
 
-# What servers are exchanged with is built before anything is timed. Where that fails, its tests say why.
-case "$files" in
-*tests/cluster/upgrade/*) sh tests/upgrade/released.sh >/dev/null || true ;;
-esac
-
-# The failed rules are repeated at the end, where the reader of a long log looks first.
-export TIDELOCK_TEST_FAILURES="$TIDELOCK_BUILD/failures.log"
-: >"$TIDELOCK_TEST_FAILURES"
-status=0 beside=""
-if [ "$*" = all ] && echo "$files" | grep -qE "$computing" && echo "$files" | grep -qvE "$computing"; then
-    # A background job would ignore Ctrl-C without --default-signal.
-    launcher="env --default-signal nice" run_tests 1 "$(echo "$files" | grep -E "$computing")" \
-        >"$TIDELOCK_BUILD/computing.log" 2>&1 &
-    beside=$!
-    files=$(echo "$files" | grep -vE "$computing")
-fi
-# Tests of real processes mostly wait, so three of them fit on two cores.
-run_tests "${TIDELOCK_TEST_JOBS:-3}" "$files" || status=1
-if [ -n "$beside" ]; then
-    wait "$beside" || status=1
-    cat "$TIDELOCK_BUILD/computing.log"
-fi
-[ "$status" = 0 ] || cat "$TIDELOCK_TEST_FAILURES" >&2
+TIDELOCK_TEST_RESULTS=$(mktemp -d)
+export TIDELOCK_TEST_RESULTS
+trap 'rm -rf "$TIDELOCK_TEST_RESULTS"' EXIT
+trap 'exit 130' INT TERM HUP
+status=0
+# Tests of processes mostly wait, so two fit on a core. They start when the computing is done.
+run_tests $(($(nproc) + 1)) "$(echo "$files" | marked computing)" || status=1
+run_tests $(($(nproc) * 2)) "$(echo "$files" | marked computing -v)" || status=1
+echo
+[ "$*" != default ] ||
+    echo "$(select_tests rest | wc -l) longer test files did not run. To run them: sh tests/run.sh rest"
+sh tests/lib/summary.sh "$TIDELOCK_TEST_RESULTS" >"$TIDELOCK_BUILD/summary.log" || status=1
+cat "$TIDELOCK_BUILD/summary.log"
 exit "$status"

@@ -1,8 +1,5 @@
-# The request fuzzer (requests/README.md) and its cost mode (cost/README.md). Each needs an
-# instrumented server, so it exists only in its own build: see the presets `fuzz` and `fuzz-cost`.
-if(NOT CMAKE_C_FLAGS MATCHES "fuzzer-no-link" AND NOT TIDELOCK_FUZZ_COST)
-  return()
-endif()
+# The request fuzzer (requests/README.md) and its cost mode (cost/README.md). A guided search and
+# the cost mode need an instrumented server: see the presets `fuzz` and `fuzz-cost`.
 
 # Every constant in these headers whose name contains _MAX or _MIN is a boundary value.
 set(limit_headers core/base/limits.h core/access/key.h core/access/rule.h core/machine/result.h
@@ -56,6 +53,9 @@ if(TIDELOCK_FUZZ_COST)
     LINKER:--wrap=driver_read_ahead # cost/cold_reads.c
     LINKER:--wrap=node_read,--wrap=node_find # cost/counters.c
     LINKER:--wrap=memcpy,--wrap=memmove,--wrap=memset,--wrap=memcmp,--wrap=memchr,--wrap=hash_bytes,--wrap=hash_keyed) # cost/counters.c
+elseif(NOT CMAKE_C_FLAGS MATCHES "fuzzer-no-link")
+  set(fuzzer tidelock-fuzz-requests)
+  add_executable(${fuzzer} seeded.c)
 else()
   set(fuzzer tidelock-fuzz-requests)
   add_executable(${fuzzer})

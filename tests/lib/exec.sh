@@ -3,15 +3,8 @@
 # C file as the program that was built from it. All that a failed one has written goes to standard error,
 # too: prove shows only that. A skipped rule fails the test if TIDELOCK_TEST_NO_SKIP is set.
 test=$1
-marks=""
-while read -r pattern words; do
-    # shellcheck disable=SC2254  # a pattern
-    case "$test" in *tests/$pattern) marks=$words && break ;; esac
-done <<END
-$(grep '^[^#]' "$(dirname "$0")/../suite.txt")
-END
 is_marked() {
-    case " $marks " in *" $1 "*) ;; *) return 1 ;; esac
+    [ -n "$(echo "$test" | sh "$(dirname "$0")/marked.sh" "$1")" ]
 }
 
 # A sync on a shared disk can stall for seconds, so only the tests of storage use one. In a container,
@@ -40,7 +33,7 @@ esac
 
 # `timeout` gives the test its own process group. Under nohup, a shared group is orphaned, and the
 # kernel can then send SIGHUP to all tests because one of them has stopped a process.
-env --default-signal timeout --kill-after 10 3000 "$@" >"$out" &
+env --default-signal --unset TIDELOCK_TEST_RESULTS timeout --kill-after 10 3000 "$@" >"$out" &
 trap 'kill "$!"; wait "$!"; exit 130' INT TERM HUP
 wait "$!"
 status=$?
@@ -52,7 +45,7 @@ if [ -n "${TIDELOCK_TEST_NO_SKIP:-}" ] && grep -E "$skipped" "$out" >&2; then
     status=1
 fi
 if [ -n "${TIDELOCK_TEST_RESULTS:-}" ]; then # see summary.sh
-    { echo "# $test $status" && cat "$out"; } >"$(mktemp "$TIDELOCK_TEST_RESULTS/XXXXXXXX")"
+    { echo "# $test $status" && cat "$out"; } >"$TIDELOCK_TEST_RESULTS/$(echo "$test" | tr / -)"
 fi
 cat "$out"
 exit "$status"

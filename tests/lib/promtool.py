@@ -13,7 +13,7 @@ import time
 import urllib.request
 from typing import Dict, Iterator, List, Optional, Set, Tuple
 
-from tidelock import make_folder
+from tidelock import Skip, make_folder
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 RULES = os.path.join(ROOT, "cli/packaging/monitoring/alerts.yml")
@@ -25,10 +25,13 @@ LEADER_CHANGES_MINUTES = 15  # the window of TidelockLeadersChange
 Samples = Dict[Tuple[str, str], float]
 Scrapes = Dict[int, Optional[Samples]]  # by server; None: the scrape failed
 
-PROMTOOL = subprocess.run(
-    ["sh", os.path.join(ROOT, ".ci/promtool"),
-     os.path.join(os.environ["TIDELOCK_BUILD"], "promtool")],
-    stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+_found = subprocess.run(["sh", os.path.join(ROOT, ".ci/promtool"),
+                         os.path.join(os.environ["TIDELOCK_BUILD"], "promtool")],
+                        stdout=subprocess.PIPE, text=True, check=False)
+if _found.returncode == 77:
+    raise Skip("promtool is not installed, and cannot be downloaded")
+_found.check_returncode()
+PROMTOOL = _found.stdout.strip()
 
 
 def scrape(address: str, timeout: float = 5) -> Optional[Samples]:

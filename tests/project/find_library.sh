@@ -85,6 +85,8 @@ try "a build within another project has TLS linked in" has_tls
 if git rev-parse --git-dir >"$dir/out" 2>&1; then
     try "FetchContent has tidelock::client, shared if asked for" project "set(BUILD_SHARED_LIBS ON)
 $fetch" tidelock::client
+else
+    skip "FetchContent has tidelock::client, shared if asked for" "it needs a Git clone"
 fi
 
 # --- exported symbols ---

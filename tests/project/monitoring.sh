@@ -7,7 +7,9 @@ rules=cli/packaging/monitoring/alerts.yml
 . tests/lib/tap.sh
 
 promtool=$(sh .ci/promtool "$build/promtool" 2>"$dir/out")
-result $? "promtool is there"
+status=$?
+[ "$status" != 77 ] || { echo "1..0 # SKIP promtool is not installed, and cannot be downloaded" && exit; }
+result "$status" "promtool is there"
 
 "$promtool" check rules "$rules" >"$dir/out" 2>&1
 result $? "the alerts are sound"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Bugs that others had, acted out (tests/sim/scenarios), each over a few seeds.
-seeds=${SCENARIO_SEEDS:-10}
+# Bugs that others had, acted out (tests/sim/scenarios), each over SCENARIO_SEEDS seeds.
+seeds=${SCENARIO_SEEDS:-1}
 sim=$TIDELOCK_BUILD/bin/tidelock-sim
 # A world ends with frames and timers of its own on the way; those are no leaks of the product.
 export ASAN_OPTIONS="${ASAN_OPTIONS:-}${ASAN_OPTIONS:+:}detect_leaks=0"

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Plants the bugs of this folder one after another in a copy of the tree, and prints how
-# many seeds the simulator takes to catch each, and by which rule. What it does not meet in the
-# first tenth of them, its scenarios may, the unit test that the patch names ("Else: t_x"), the
-# exhaustive search (tests/unit/paxos/t_exhaust.c), or one of the other seeds.
+# many seeds the simulator takes to catch each, and by which rule. The cheap checks come first: the
+# unit test that the patch names ("Else: t_x"), a tenth of the seeds, the scenarios, the exhaustive
+# search (tests/unit/paxos/t_exhaust.c), and the other seeds.
 # A patch with the line "With: --mirrors" runs its seeds with that flag.
 #
 #   sh tests/sim/mutants/run.sh             all of them
@@ -87,12 +87,12 @@ judge() {
     if ! build; then
         say "$name" "-" "DOES NOT COMPILE ($(grep -m1 error: "$work/build.log" | cut -c1-60))"
         survivors=$((survivors + 1))
+    elif caught_by_test "$(test_of "$1")"; then
+        say "$name" "-" "$(test_of "$1"): $(rule_of)"
     elif caught_by_seeds 1 "$few"; then
         say "$name" "$(seed_of)" "$(rule_of)"
     elif ! "$work/build/bin/tidelock-sim" --scenario all --seeds 3 >"$work/run.log" 2>&1; then
         say "$name" "-" "$(scenario_of): $(rule_of)"
-    elif caught_by_test "$(test_of "$1")"; then
-        say "$name" "-" "$(test_of "$1"): $(rule_of)"
     elif caught_by_test t_exhaust; then
         say "$name" "-" "t_exhaust: $(rule_of)"
     elif caught_by_seeds $((few + 1)) $((seeds - few)); then
