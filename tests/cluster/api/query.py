@@ -4,6 +4,7 @@ what a read there sees, changes nothing, and costs nobody more than its budget.
 import os
 import re
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (PATIENT, Cluster, Connection, Refused, Session, begin, refusal, rule, run,

@@ -128,7 +128,7 @@ def a_tree_that_consists_of_long_paths_can_be_deleted() -> None:
         def creates() -> list[list[object]]:
             return [["create", "/long/" + rng.randbytes(490).hex(), None] for _ in range(500)]
         c.call("create", "/long", None)
-        wait_for(lambda: refusal(c, "multi", creates()) == "disk_full", "the disk is full", 60)
+        assert any(refusal(c, "multi", creates()) == "disk_full" for _ in range(20 * DISK_MB))
         command = [TIDELOCK, "delete", "--recursive", "/long", "--servers", disk.address]
 
         def is_deleted() -> bool:
