@@ -415,7 +415,7 @@ def wait_reads(*addresses):
         wait_for(lambda a=address: reads(a), address + " serves reads")
 
 
-def launch_flags(flags):
+def launch_flags(flags, has_peers):
     """What every server of a test is started with, unless the test sets these options itself.
 
     A new server fills two log segments with zeros, which takes most of its start. The leader
@@ -426,7 +426,8 @@ def launch_flags(flags):
     size = os.environ.get("TIDELOCK_TEST_SEGMENT_BYTES")
     if size and not is_given("--log-"):
         flags = (*flags, "--log-segment-bytes", size)
-    if os.environ.get("TIDELOCK_TEST_STEADY") and not is_given("--election-", "--heartbeat-"):
+    is_steady = has_peers and os.environ.get("TIDELOCK_TEST_STEADY")
+    if is_steady and not is_given("--election-", "--heartbeat-"):
         flags = (*flags, *PATIENT)
     return SECURITY.secure(flags)
 
@@ -439,9 +440,11 @@ class Server:
         def limit():
             if files:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+        has_peers = "--join" in flags or any(flag == "--members" and "," in members
+                                             for flag, members in zip(flags, flags[1:]))
         self.log = log or os.path.join(make_folder(), "log")
         with open(self.log, "ab") as out:
-            self.process = subprocess.Popen([program, *launch_flags(flags)],
+            self.process = subprocess.Popen([program, *launch_flags(flags, has_peers)],
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                                             preexec_fn=limit)
         self.pid = self.process.pid
@@ -475,7 +478,7 @@ class Cluster:
     def __init__(self, nodes=3, *flags):
         self.dir = os.path.join(make_folder(), "dev")
         _clusters.append(self)
-        self.dev("start", "--nodes", str(nodes), "--", *launch_flags(flags))
+        self.dev("start", "--nodes", str(nodes), "--", *launch_flags(flags, nodes > 1))
         self.look()
 
     def look(self):
