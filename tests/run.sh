@@ -49,12 +49,13 @@ build() {
 
 # Compilers would starve the tests of processes. Where one of these builds fails, its tests say why.
 build_others() {
-    case "$files" in *tests/cluster/upgrade/*) sh tests/upgrade/released.sh || true ;; esac
-    case "$files" in *tests/cluster/clients/*.sh*)
+    if echo "$files" | grep '/cluster/upgrade/' | grep -qv upgrade_old_data; then
+        sh tests/upgrade/released.sh || true
+    fi
+    if echo "$files" | grep -qE '/cluster/clients/(conformance|random_grants)'; then
         for language in python javascript go java; do "tests/clients/$language/run" driver & done
         wait
-        ;;
-    esac
+    fi
 }
 
 run_tests() { # JOBS FILES
