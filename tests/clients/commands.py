@@ -15,7 +15,8 @@ from tidelock import make_folder, pack, same, unpack
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LANGUAGES = ("c", "lua", "python", "javascript", "go", "java")
-RESPONSE_S = 20  # longer than any command takes on a busy machine
+RESPONSE_S = 60  # it ends a test that hangs; no rule may depend on it
+START_S = 120  # a runtime can take long to start on a busy machine
 TOOL_MISSING = 77  # the exit status of a `run` script
 
 
@@ -50,7 +51,7 @@ class Driver:
         log = os.path.join(make_folder(), "stderr")
         environment = {name: value for name, value in os.environ.items()
                        if name not in ("TIDELOCK_SERVERS", "TIDELOCK_ACCESS", "TIDELOCK_TLS",
-                                       "TIDELOCK_IGNORE_DISTANCE")}
+                                       "TIDELOCK_IGNORE_DISTANCE", "TIDELOCK_GUARDS")}
         with open(log, "wb") as stderr:
             self.process = subprocess.Popen(
                 ["sh", "-c", "exec " + command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -104,6 +105,10 @@ class Driver:
         with self.changed:
             self.changed.wait_for(lambda: number in self.responses or self.exited, within)
             return number in self.responses
+
+    def wait(self, number: int) -> None:
+        """Waits for a command, whatever its outcome."""
+        assert self.is_done(number, RESPONSE_S), self.exited or "a command did not return"
 
     def result(self, number: int, within: float = RESPONSE_S, what: str = "a command") -> Any:
         assert self.is_done(number, within), \

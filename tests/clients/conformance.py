@@ -18,18 +18,16 @@ import sys
 import threading
 import time
 import traceback
-from typing import Callable, List, Optional, Tuple
+from typing import List, Optional, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 import copies  # noqa: E402
 import rules  # noqa: E402,F401  (registers the rules)
-from commands import LANGUAGES, Driver, Failed, Skipped, run_script  # noqa: E402
-from context import RULES, Context  # noqa: E402
+from commands import LANGUAGES, START_S, Driver, Failed, Skipped, run_script  # noqa: E402
+from context import EXEMPT, RULES, Context, Rule  # noqa: E402
 from servers import SecuredServers, Servers  # noqa: E402
 from tidelock import PATIENT, Closed, Refused, begin  # noqa: E402
 
-Rule = Callable[[Context], None]
-START_S = 120  # a runtime can take long to start on a busy machine
 PROCESSES = 2  # per driver, because many rules mostly wait for timers
 # C has explicit guards and no worker loop. Neither C nor Lua has a partitions loop.
 OMITTED = {"c": ("rules.guards", "rules.workers", "rules.partitions"), "lua": ("rules.partitions",)}
@@ -112,7 +110,8 @@ def parse(args: List[str]) -> List[Tuple[str, List[Rule]]]:
                 sys.exit("no rule matches --part " + ",".join(words))
         elif not arg.startswith("-"):
             omitted = OMITTED.get(arg, ())
-            drivers.append((arg, [r for r in selected if r.__module__ not in omitted]))
+            drivers.append((arg, [r for r in selected if r.__module__ not in omitted
+                                  and arg.partition(" ")[0] not in EXEMPT.get(r.__name__, ())]))
         elif arg != "--secured":
             sys.exit(__doc__)
     return drivers or sys.exit(__doc__)

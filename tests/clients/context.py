@@ -1,7 +1,9 @@
 """context.py -- the registry of rules, and the objects with which a rule tests one client."""
+import ast
 import contextlib
+import inspect
 import itertools
-from typing import Any, Callable, Dict, List, Optional, Sequence
+from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple
 
 from commands import RESPONSE_S, Driver
 from proxy import Proxy, Request
@@ -9,15 +11,38 @@ from servers import SecuredServers, Servers
 from tidelock import Refused, Session, same, wait_for
 
 SHORT_SESSION_MS = 5000  # two thirds of it must outlast a stall of a busy machine
+NEVER_MS = 600000  # a time limit that no rule outlasts
+WAIT_MS = (RESPONSE_S - 5) * 1000  # of a command that waits for something certain
 HAS_OUTLIVING_TASKS = ("python", "javascript", "go")  # a task can inherit the blocks around it
-RULES: List[Callable[["Context"], None]] = []
+FENCED = ("guard_failed", "session_expired")  # the errors of a write after a loss
+LACKING = {"inheriting tasks": ("c", "lua", "java"),
+           "own writes": ("c", "python", "javascript")}  # `inside` runs in the block's own task
+Rule = Callable[["Context"], None]
+RULES: List[Rule] = []
+EXEMPT: Dict[str, Tuple[str, ...]] = {}  # languages, by the name of a rule
 _numbers = itertools.count(1)
 
 
-def rule(function: Callable[["Context"], None]) -> Callable[["Context"], None]:
+def returns(node: ast.AST) -> bool:
+    """Whether a function has a `return` of its own."""
+    return any(isinstance(child, ast.Return) or not isinstance(child, ast.FunctionDef)
+               and returns(child) for child in ast.iter_child_nodes(node))
+
+
+def rule(function: Rule) -> Rule:
     """Registers a rule. Its docstring is printed when it fails, and explains what to implement."""
+    assert not returns(ast.parse(inspect.getsource(function)).body[0]), \
+        "%s could pass without a check: replace its `return` with @needs" % function.__name__
     RULES.append(function)
     return function
+
+
+def needs(feature: str) -> Callable[[Rule], Rule]:
+    """The rule is not run, or counted, for the libraries that lack this feature."""
+    def mark(function: Rule) -> Rule:
+        EXEMPT[function.__name__] = LACKING[feature]
+        return function
+    return mark
 
 
 class Context(contextlib.ExitStack):
@@ -130,6 +155,12 @@ class Context(contextlib.ExitStack):
     def requests(self, method: str) -> List[Request]:
         return [r for r in self.proxy.requests if r.method == method]
 
+    def guards(self, method: str, *options: str) -> List[Tuple[str, int]]:
+        """The grants in these options of the newest request, by default in its conditions."""
+        sent = self.requests(method)[-1].options
+        return sorted({(entry[0], entry[1]) for name in options or ("guard", "fence")
+                       for entry in sent.get(name, [])})
+
     def wait_for_result(self, method: str) -> None:
         """Unlike a node with a time limit, a result in the proxy stays there to be seen."""
         wait_for(lambda: any(r.result for r in self.requests(method)), "a result of " + method)
@@ -143,11 +174,14 @@ class Context(contextlib.ExitStack):
         def found() -> List[Any]:
             return [e for e in self.driver.events if e[:len(start)] == list(start)][count - 1:]
 
-        return wait_for(found, "the driver reports %s" % (start,), RESPONSE_S)[0]
+        with self.driver.changed:
+            self.driver.changed.wait_for(lambda: found() or self.driver.exited, RESPONSE_S)
+        assert found(), self.driver.exited or "the driver did not report %s" % (start,)
+        return found()[0]
 
     def next(self, key: str) -> List[Any]:
         """The next item of a stream."""
-        item = self.driver.do("next", key, (RESPONSE_S - 5) * 1000)
+        item = self.driver.do("next", key, WAIT_MS)
         assert item, "the stream %s delivered nothing" % key
         return item
 
@@ -166,6 +200,6 @@ class Context(contextlib.ExitStack):
         self.expect_kinds(self.at(name), "node", "ready")
 
     def expect_loss(self, name: str, cause: str) -> None:
-        same(self.driver.do("lost", self.at(name), 10000), cause,
+        same(self.driver.do("lost", self.at(name), WAIT_MS), cause,
              "the cause in the loss signal of '%s'" % name)
         same(self.driver.do("held", self.at(name)), False, "`held` of the lost grant '%s'" % name)

@@ -44,7 +44,7 @@ FENCE_KEPT = "a released grant still guards the tasks of its block", [7]
 INNERMOST_ONLY = "only the innermost block guards a write", [7]
 NULL_GUARD = "a null guard checks nothing", [7]
 NO_OPT_OUT = "the opt-out is ignored", [7]
-EXPIRY_HIDDEN = "a write without a guard ignores the grants of an expired session", [7]
+EXPIRY_HIDDEN = "a write without a guard ignores the client's lost grants", [7]
 RELEASE_UNNOTICED = "an expired grant stops writes even after its release", [6]
 COPY_UNLIMITED = "only the built-in lock has a deadline", [2, 3]
 
@@ -119,16 +119,16 @@ MUTANTS = [
     Mutant("c", *SILENT_CLOSE, "core/client/closing.c", "objects_closing(c);", "(void) c;"),
     Mutant("c", "a grant that arrives late is kept", [5, 8, 10], "core/client/acquire.c",
            "else if (!is_shared && ", "else if (false && "),
-    Mutant("c", *EXPIRY_HIDDEN, "core/client/session.c",
-           "c->reopens && c->awaits_releases", "false"),
-    Mutant("lua", *EXPIRY_HIDDEN, "lua/client/guards.lua",
-           "if not native.awaits_releases(raw) then", "if true then"),
+    Mutant("c", *EXPIRY_HIDDEN, "core/client/fence.c",
+           "if (call->fence == FENCE_CLIENT)", "if (false)"),
+    Mutant("lua", *RELEASE_UNNOTICED, "lua/client/grant.lua",
+           "if not state.acknowledged then", "if false then"),
     Mutant("lua", *RELEASE_IGNORED, "lua/client/grant.lua",
            "if was_lost then", "if false then"),
     Mutant("lua", "a guard checks only the first of several locks", [3, 7],
            "core/client/lock_watch.c", "h != NULL && h->is_one_unit", "h != NULL && false"),
-    Mutant("lua", *NO_FENCE, "lua/client/guards.lua", "if list and list[1] then",
-           "if false then"),
+    Mutant("lua", *NO_FENCE, "lua/client/guards.lua", "lines[i] = states[grant].lines",
+           "lines[i] = '0 1 /'"),
     Mutant("lua", *IMPATIENT_CLOSE, "lua/client/event_loop.lua",
            "if not guards.find_task(self) then", "if true then"),
     Mutant("lua", "a task that fails after its term ends the loop", [6], "lua/client/tidelock.lua",

@@ -31,7 +31,7 @@ class Grant:
     session: int
     finished: bool = False  # the application has begun to give it back
     known_over: bool = False  # the client has shown that it knows of its end
-    entered: bool = False  # the application has tried to start a block under it
+    may_be_released: bool = False  # by a block that did not start, or by an upgrade
     overdue: bool = False  # the client has signalled the end of its time limit
 
 
@@ -45,8 +45,8 @@ class Body:
     must_fail: bool = False
     cancelled: bool = False
     outer: Optional["Body"] = None  # the body that has started this one
-    fenced: bool = False  # it has failed or ended after a loss, so its tasks can never write again
-    lifted: bool = False  # it has succeeded, so its grant guards nothing any more
+    fenced: bool = False  # it has ended after a loss, so its tasks can never write again
+    lifted: bool = False  # it has released its grant, so that guards nothing any more
 
     def enclosing(self) -> List["Body"]:
         """The bodies whose grants may guard a write of this one."""
@@ -57,7 +57,7 @@ class Body:
 @dataclass
 class Model:
     impatient: bool = False  # the client's timeout is so short that any call may time out
-    awaits_releases: bool = False  # the client reopens its session in the default way
+    has_timed_grants: bool = False
     refusing: bool = False  # the proxy has rejected sessions or keys
     closing_since: Optional[float] = None
     closed: bool = False  # the client has shown that it is closing
@@ -100,8 +100,8 @@ class Model:
     def block_ended(self, body: Body, error: str) -> None:
         grant = body.grant
         grant.known_over = True
-        body.fenced |= error == "thrown" or error == "lock_lost" and self.is_lost(grant)
-        body.lifted = not error
+        body.fenced |= error == "lock_lost" and self.is_lost(grant)
+        body.lifted = not error or error == "thrown" and not self.may_be_lost(grant)
         if body.told == "throw":
             require(error == "thrown" or error and body.cancelled
                     or error == "lock_lost" and self.may_be_lost(grant), 2,
@@ -130,32 +130,33 @@ class Model:
         require(not error or self.may_be_lost(grant) or grant.finished or self.excuses(error), 7,
                 "a write failed with the guard of a held grant", error)
 
-    def expired_grants(self) -> List[Grant]:
-        """Those that may stop a write without a guard, until the application releases them."""
-        return [grant for kind, grant in self.grants.items()
-                if self.awaits_releases and grant.session in self.ended_sessions
-                and kind != "loop" and not grant.finished]
+    def may_fence(self, error: str) -> bool:
+        """Whether the loss of any grant explains this error of a write without a guard."""
+        return error == "guard_failed" and bool(self.deleted or self.has_timed_grants
+                                                or self.ended_sessions)
 
-    def unreleased_grants(self) -> List[Grant]:
-        """Those that must stop it. The others may have a block, or may have been lost earlier."""
-        return [grant for grant in self.expired_grants() if not grant.entered
-                and not grant.kind.startswith("timed") and not self.deleted & set(grant.nodes)]
+    def fencing_grants(self) -> List[Grant]:
+        """Those that must stop a write without a guard."""
+        return [grant for grant in self.grants.values()
+                if self.is_lost(grant) and not grant.finished and not grant.may_be_released]
 
-    def bare_write_ended(self, unreleased_before: List[Grant], error: str) -> None:
-        kinds = [grant.kind for grant in self.unreleased_grants() if grant in unreleased_before]
+    def bare_write_ended(self, fencing_before: List[Grant], error: str) -> None:
+        kinds = [grant.kind for grant in self.fencing_grants() if grant in fencing_before]
         require(error or not kinds, 7,
-                "a write without a guard succeeded before an expired grant was released", kinds)
-        require(not error or self.excuses(error), 7, "a write without a guard failed", error)
+                "a write without a guard succeeded before a lost grant was released", kinds)
+        require(not error or self.excuses(error) or self.may_fence(error), 7,
+                "a write without a guard failed", error)
 
     def fences(self, bodies: List[Body]) -> bool:
         """Whether a write inside these bodies must fail."""
         return any(body.fenced if body.told else self.is_lost(body.grant) or body.grant.overdue
                    for body in bodies)
 
-    def inner_write_ended(self, bodies: List[Body], was_fenced: bool, error: str) -> None:
+    def inner_write_ended(self, bodies: List[Body], was_fenced: bool, error: str,
+                          is_inherited: bool = False) -> None:
         require(error or not was_fenced, 7, "a block wrote after the loss of its grant",
                 [body.grant.kind for body in bodies])
-        require(not error or self.excuses(error)
+        require(not error or self.excuses(error) or is_inherited and self.may_fence(error)
                 or any(b.told or b.cancelled or self.may_be_lost(b.grant) for b in bodies), 7,
                 "a write failed although no lost grant guards it", error)
 

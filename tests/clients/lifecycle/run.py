@@ -55,7 +55,7 @@ class Run(Context):
 
     def execute(self, steps: List[Step]) -> None:
         self.model.impatient = ("impatient",) in steps
-        self.model.awaits_releases = ("default_reopening",) in steps
+        self.model.has_timed_grants = any("timed" in str(step) for step in steps)
         self.driver.uses_copies = ("copies",) in steps
         self.open_client()
         for name, *args in steps:
@@ -76,7 +76,7 @@ class Run(Context):
     def open_client(self) -> None:
         for remaining in reversed(range(50)):
             try:
-                return self.connect(reopen=None if self.model.awaits_releases else True,
+                return self.connect(reopen=None,
                                     timeout_ms=IMPATIENT_MS if self.model.impatient else 60000)
             except Failed as e:
                 if not (remaining and self.model.excuses(e.name)):
@@ -118,6 +118,7 @@ class Run(Context):
         for kind, (body, was_over) in list(self.entering.items()):
             if self.count("entered", body.id):
                 self.model.entered(body.grant, was_over)
+                body.grant.may_be_released = False
                 self.bodies[kind] = self.entering.pop(kind)[0]
         loop = self.leader
         if loop and self.count("entered", loop.id) > loop.terms:
@@ -183,9 +184,6 @@ class Run(Context):
 
     def step_impatient(self) -> None:
         """execute() has already opened the client with a short timeout."""
-
-    def step_default_reopening(self) -> None:
-        """execute() has already opened the client without the option to reopen sessions."""
 
     def step_copies(self) -> None:
         """execute() has already replaced the built-in recipes."""
@@ -314,6 +312,7 @@ class Run(Context):
                 or grant.finished or grant.known_over:
             return
         self.step_hold_responses()
+        grant.may_be_released = True
         number = self.send(lambda *_: None, "acquire", "upgrade", grant.key, {"as": "upgraded"})
         self.eventually(lambda: not self.is_present(grant.nodes[0]), 8, "an upgrade was not sent")
         self.model.deleted.add(grant.nodes[0])
@@ -347,12 +346,12 @@ class Run(Context):
         if not grant or kind == "loop" or kind in self.bodies or kind in self.entering \
                 or grant.finished and not grant.known_over:
             return
-        grant.entered = True
+        grant.may_be_released = True
         number, was_over = next(_ids), grant.known_over or self.model.closed
         outer = self.writer(outer_kind) if self.language in HAS_OUTLIVING_TASKS else None
         inside = ("inside", outer.id) if outer else ()
         body = Body(number, self.send(ended, *inside, "block", number, grant.key), grant,
-                    outer=outer)
+                    outer=outer if outer and not outer.told else None)  # it replaces an old fence
         self.entering[kind] = body, was_over
         if not self.within(0 if was_over else 5 * GLANCE_S, lambda: kind not in self.entering):
             self.repair()
@@ -414,8 +413,8 @@ class Run(Context):
                                 "set", self.path, b"", None, grant.key))
 
     def step_write_bare(self) -> None:
-        unreleased = self.model.unreleased_grants()
-        self.pace(self.send(lambda error, _: self.model.bare_write_ended(unreleased, error),
+        fencing = self.model.fencing_grants()
+        self.pace(self.send(lambda error, _: self.model.bare_write_ended(fencing, error),
                             "set", self.path, b"", None, None))
 
     def writer(self, kind: str) -> Optional[Body]:
@@ -430,7 +429,9 @@ class Run(Context):
             if how == "null":
                 require(error, 7, "a write succeeded with a null guard")
             elif how == "implicit" or self.language in HAS_OUTLIVING_TASKS:
-                self.model.inner_write_ended(bodies, was_fenced, error)
+                self.model.inner_write_ended(
+                    bodies, was_fenced, error,
+                    how == "implicit" and self.language in HAS_OUTLIVING_TASKS)
             else:  # a loss interrupts the thread, and so the write
                 self.model.inner_write_ended([body], False, error)
 
@@ -552,13 +553,11 @@ class Run(Context):
         self.eventually(self.nothing_is_left, 10, "a grant without a holder was not given back")
 
     def await_recovery(self) -> None:
-        """An expired grant may stop writes without a guard, unless the library sees its block."""
+        """A lost grant stops writes without a guard, until the application is done with it."""
         def succeeds(*command: Any) -> bool:
             return not self.ask(*command)[0]
 
-        is_c = self.language == "c"  # it sees no block, and no leader's task
-        if not (is_c and "loop" in self.bodies) and all(
-                not is_c and grant.kind in self.bodies for grant in self.model.expired_grants()):
+        if all(g.finished or not self.model.may_be_lost(g) for g in self.model.grants.values()):
             self.eventually(lambda: succeeds("set", self.path, b"", None, None), 6,
                             "the client did not recover")
             return

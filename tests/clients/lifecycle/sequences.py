@@ -60,20 +60,17 @@ def generate(seed: int, uses_copies: bool) -> List[Step]:
         context = rng.choices(["outside", "twice", "callback", "body"], [8, 3, 3, 1])[0]
         steps += [("close", context, rng.choice(kinds)), ("enter", rng.choice(kinds))]
     rng = random.Random(-seed)
-    steps = with_inner_writes(rng, steps)
-    if rng.random() < 0.7:
-        steps = with_default_reopening(rng, steps)
-    return [("copies",)] * uses_copies + steps
+    return [("copies",)] * uses_copies + with_bare_writes(rng, with_inner_writes(rng, steps))
 
 
-def with_default_reopening(rng: random.Random, steps: List[Step]) -> List[Step]:
-    """Adds writes without a guard. Some come between an expiry and the release of a grant."""
-    result: List[Step] = [("default_reopening",)]
+def with_bare_writes(rng: random.Random, steps: List[Step]) -> List[Step]:
+    """Adds writes without a guard. Some come between a loss and the release of a grant."""
+    result: List[Step] = []
     for step in steps:
         result.append(step)
         if step[0] == "acquire" and rng.random() < 0.05:
             result += [("end_session",), ("write_bare",), ("settle",), ("release", step[1])]
-        elif step[0] == "end_session" and rng.random() < 0.5:
+        elif step[0] in ("delete", "end_session") and rng.random() < 0.5:
             result.append(("write_bare",))
     return result
 

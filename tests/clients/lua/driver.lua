@@ -135,8 +135,13 @@ local function guard_of(key)
   return key == "unguarded" and tidelock.UNGUARDED or grants[key]
 end
 
+local function writer_of(key)
+  local viewed <const> = key and key:match("^view:(.*)")
+  return viewed and grants[viewed].guarded or c
+end
+
 function commands.set(scope, path, data, version, guard)
-  return must(c:set(path, data, { scope = scope, version = version, guard = guard_of(guard) })).version
+  return must(writer_of(guard):set(path, data, { scope = scope, version = version, guard = guard_of(guard) })).version
 end
 
 function commands.delete(scope, path)
@@ -151,7 +156,7 @@ function commands.children(scope, path)
 end
 
 function commands.call(scope, name, args, guard)
-  return (must(c:call(name, args, { scope = scope, guard = guard_of(guard) })))
+  return (must(writer_of(guard):call(name, args, { scope = scope, guard = guard_of(guard) })))
 end
 
 function commands.unencodable(scope)

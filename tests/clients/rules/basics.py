@@ -20,9 +20,9 @@ def it_sends_hello_and_opens_a_session(s: Context) -> None:
 def it_names_its_process_on_each_connection(s: Context) -> None:
     """Send `client.name` with program@host:pid, so that operators can identify a lock's holder."""
     s.connect()
-    wait_for(lambda: s.requests("client.name"), "the client sends client.name", 10)
+    wait_for(lambda: s.requests("client.name"), "the client sends client.name")
     s.proxy.cut()
-    wait_for(lambda: len(s.requests("client.name")) > 1, "the client repeats client.name", 10)
+    wait_for(lambda: len(s.requests("client.name")) > 1, "the client repeats client.name")
     name = s.requests("client.name")[-1].args[0]
     assert "@" in name and name.endswith(":%d" % s.driver.process.pid) and len(name) < 64, name
 
@@ -118,17 +118,6 @@ def a_request_that_cannot_be_sent_fails_alone(s: Context) -> None:
     s.driver.fails("too_large", "set", s.at("node"), bytes(1100000), None, None)
     s.driver.do("set", s.at("node"), b"after", None, None)
     expect_no_reconnection(s)
-
-
-@rule
-def a_server_may_ignore_packed_stat(s: Context) -> None:
-    """A 0.4.0 server ignores the option `packed_stat` of `hello`, and sends each stat as a map."""
-    s.proxy.unknown = "packed_stat"
-    s.connect()
-    s.driver.do("create", s.at("named"), b"0", {})
-    same(s.driver.do("set", s.at("named"), b"1", None, None), 1, "the version after set")
-    same(s.driver.do("get", s.at("named")), [b"1", 1], "the data and the version")
-    same(type(s.requests("get")[-1].result["stat"]), dict, "the form of the stat")
 
 
 @rule

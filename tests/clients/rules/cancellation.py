@@ -3,10 +3,8 @@ import time
 from typing import Any, Callable, Dict, List, NamedTuple, Tuple
 
 from commands import Failed
-from context import Context, rule
+from context import NEVER_MS, Context, rule
 from tidelock import same, wait_for
-
-PROMPT_S = 5  # far below the session timeout, and enough on a busy machine
 
 
 class Blocked(NamedTuple):
@@ -64,7 +62,7 @@ def wait_for_waiters(s: Context, blocked: List[Blocked], count: int) -> None:
 
 def expect_errors(s: Context, numbers: Dict[str, int], want: str) -> None:
     for name, number in numbers.items():
-        error = s.driver.error(number, PROMPT_S, "'%s'" % name)
+        error = s.driver.error(number, what="'%s'" % name)
         same(error.name, want, "the error of '%s' (%s)" % (name, error.text))
 
 
@@ -87,7 +85,7 @@ def a_cancelled_call_leaves_the_queue(s: Context) -> None:
 def a_call_that_times_out_leaves_the_queue(s: Context) -> None:
     """Both a wait limit and a timeout fail a waiting call with `timeout`."""
     blocked = blocked_commands(s)
-    s.connect()
+    s.connect(timeout_ms=NEVER_MS)
     expect_errors(s, {b.name: s.driver.begin(*b.command(100)) for b in blocked}, "timeout")
     expect_errors(s, {b.name: s.driver.begin("within", 200, *b.command(None)) for b in blocked},
                   "timeout")
@@ -145,7 +143,7 @@ def a_grant_that_arrives_after_a_cancellation_is_released(s: Context) -> None:
         cancel(s, numbers)
     for b in blocked:
         wait_for(lambda: is_free(b), "the client releases the late grant '%s'" % b.name, 10)
-    wait_for(lambda: not s.query("registry.get", "join", id="a"), "the client leaves", 10)
+    wait_for(lambda: not s.query("registry.get", "join", id="a"), "the client leaves")
     same(s.driver.do("queue_take", s.at("take"), None), b"item", "the item that was given back")
 
 
@@ -167,7 +165,7 @@ def a_call_that_was_never_sent_has_no_effect(s: Context) -> None:
     """Every call can be cancelled and can time out while no server is reachable. A write that has
     not been sent by then must never be applied, and must not block later writes."""
     commands = immediate_commands(s)
-    s.connect()
+    s.connect(timeout_ms=NEVER_MS)
     with s.proxy.outage():
         expect_errors(s, {name: s.driver.begin("within", 100, *command)
                           for name, command in commands.items()}, "timeout")
@@ -183,14 +181,14 @@ def timeouts_apply_when_the_server_does_not_respond(s: Context) -> None:
     at most once, and does not block later writes."""
     commands, blocked = immediate_commands(s), blocked_commands(s)
     commands["lock"] = ("lock", s.at("free"), None)
-    s.connect()
+    s.connect(timeout_ms=NEVER_MS)
     with s.proxy.delaying("requests", "responses"):
         numbers = {name: s.driver.begin("within", 200, *c) for name, c in commands.items()}
         numbers.update({"wait for " + b.name: s.driver.begin(*b.command(200)) for b in blocked})
         expect_errors(s, numbers, "timeout")
     s.driver.do("set", s.path, b"", None, None)
     assert s.query("counter.get", "counter")["value"] <= 1, "a write was applied twice"
-    wait_for(lambda: not s.holder("free"), "the client releases the late lock", 10)
+    wait_for(lambda: not s.holder("free"), "the client releases the late lock")
     wait_for_waiters(s, blocked, 0)
 
 
@@ -211,5 +209,5 @@ def no_item_is_lost_when_takers_are_cancelled(s: Context) -> None:
         except Failed as e:
             same(e.name, "cancelled", "the error of a cancelled take")
     while len(taken) < len(items):
-        taken.append(s.driver.do("queue_take", s.at("queue"), 10000))
+        taken.append(s.driver.do("queue_take", s.at("queue"), None))
     same(sorted(taken), items, "the items")

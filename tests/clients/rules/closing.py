@@ -20,10 +20,10 @@ def close_returns_in_time_but_keeps_the_grant_of_a_running_task(s: Context) -> N
     same(s.expect_event("log", "close_timeout")[2]["path"].startswith(s.at("term")), True,
          "whether the log names the election")
     renewals = len(s.requests("session.renew"))
-    wait_for(lambda: len(s.requests("session.renew")) > renewals, "the session is renewed", 10)
+    wait_for(lambda: len(s.requests("session.renew")) > renewals, "the session is renewed")
     same(s.query("election.state", "term")["led"], True, "whether the task still leads")
     s.driver.do("tell", 1, "return")
-    assert s.driver.is_done(loop, 20), "the leader loop did not end"
+    s.driver.wait(loop)
     wait_for(lambda: not s.query("election.state", "term")["led"], "the client resigns")
 
 
@@ -37,8 +37,8 @@ def close_is_bounded_while_no_server_responds(s: Context) -> None:
     with s.proxy.delaying("requests"):
         release = s.driver.begin("release", s.at("released"))
         s.connected = False
-        assert s.driver.is_done(s.driver.begin("close"), 20), "close did not return"
-        assert s.driver.is_done(release, 20), "the release did not return"
+        s.driver.wait(s.driver.begin("close"))
+        s.driver.wait(release)
         s.expect_loss("held", "closed")
 
 
@@ -48,7 +48,7 @@ def a_claim_can_be_returned_without_using_an_attempt(s: Context) -> None:
     s.call("queue.add", "queue", value="item", max_attempts=1)
     s.connect()
     for _ in range(2):
-        s.driver.do("acquire", "claim", s.at("queue"), {"wait_ms": 10000})
+        s.driver.do("acquire", "claim", s.at("queue"), {})
         same(s.driver.do("item", s.at("queue"))[1], 1, "the attempt")
         s.driver.do("give_back_unused", s.at("queue"))
         same(s.driver.do("held", s.at("queue")), False, "`held` of a returned claim")

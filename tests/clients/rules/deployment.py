@@ -55,8 +55,6 @@ def a_directory_of_recipes_is_stored_with_one_call(s: Context) -> None:
     (directory / ".hidden.lua").write_text("not Lua")
     (directory / "program.lua").write_text(DECOYS + "require('tidelock').connect {}")
     write(1)
-    s.proxy.rejections.append(("recipe.plan", "unknown_method"))  # as from release 0.4.0
-    assert "upgrade" in s.driver.fails("unknown_method", "put_recipes", str(directory)).text
     same(put(), 2, "the number of stored recipes")
     same([op[1].split("/")[-1] for op in s.requests("multi")[0].args[0]],
          [name + "_z", name + "_a"], "the order of the writes")

@@ -2,7 +2,7 @@
 import time
 from typing import Dict, List
 
-from context import SHORT_SESSION_MS, Context, rule
+from context import NEVER_MS, SHORT_SESSION_MS, Context, rule
 from tidelock import same, wait_for
 
 OPTIONS = {"lock": {}, "read": {}, "write": {}, "semaphore": {"limit": 1}, "claim": {},
@@ -100,7 +100,7 @@ def grants_are_checked_on_each_connection(s: Context) -> None:
 @rule
 def an_ended_session_is_reported_at_once(s: Context) -> None:
     """On the notification `session_ended`, end the session and signal the loss of its grants."""
-    s.connect(["ephemeral_deleted"])
+    s.connect(["ephemeral_deleted"], session_ms=NEVER_MS)  # a renewal would show the end too
     grants = acquire_every_kind(s)
     s.wait_for_grant_watches(len(grants))
     s.end_session()

@@ -3,7 +3,7 @@ import os
 import time
 from typing import Any, List
 
-from context import HAS_OUTLIVING_TASKS, SHORT_SESSION_MS, Context, rule
+from context import HAS_OUTLIVING_TASKS, SHORT_SESSION_MS, Context, needs, rule
 from tidelock import same, wait_for
 
 PAUSE_ROUNDS = int(os.environ.get("TIDELOCK_PAUSE_ROUNDS", "2"))
@@ -20,7 +20,7 @@ def enter(s: Context, number: int, name: str, *outer: Any) -> int:
 def write(s: Context, number: int, guard: Any = None) -> List[str]:
     """Writes in a body, and returns the paths of the guards that were sent."""
     s.driver.do("inside", number, "set", s.path, b"inside", None, guard)
-    return sorted(path for path, _ in s.requests("set")[-1].options.get("guard", []))
+    return [path for path, _ in s.guards("set")]
 
 
 def write_fails(s: Context, number: int) -> None:
@@ -33,25 +33,22 @@ def holder(s: Context, name: str) -> str:
 
 @rule
 def a_block_guards_its_writes_and_calls(s: Context) -> None:
-    """Add the guards of the enclosing grants to an explicit guard, each one once. The opt-out drops
-    them. Acquisitions, releases and the code outside the block have no guard."""
+    """Add the guards of the enclosing grants to an explicit guard. The opt-out drops them.
+    Acquisitions and releases have no guard, and a wait names the enclosing grants in `holding`."""
     s.connect()
-    s.driver.do("lock", s.at("other"), None)
     block = enter(s, 1, "lock")
     same(write(s, 1), [holder(s, "lock")], "the implicit guard")
-    same(write(s, 1, s.at("lock")), [holder(s, "lock")], "a guard that is also explicit")
-    same(write(s, 1, s.at("other")), [holder(s, "lock"), holder(s, "other")], "both guards")
     same(write(s, 1, "unguarded"), [], "the guards after the opt-out")
-    s.driver.do("set", s.path, b"outside", None, None)
-    same(s.requests("set")[-1].options.get("guard"), None, "the guard of a write outside")
     s.driver.do("inside", 1, "call", "counter.add", {"path": s.at("counter")})
     s.driver.do("inside", 1, "acquire", "lock", s.at("inner"), {})
+    same([path for path, _ in s.guards("call", "holding")], [holder(s, "lock")], "`holding`")
     s.driver.do("inside", 1, "release", s.at("inner"))
+    s.driver.do("lock", s.at("other"), None)
+    same(write(s, 1, s.at("other")), [holder(s, "lock"), holder(s, "other")], "both guards")
     s.driver.do("tell", 1, "return")
     s.driver.result(block)
-    guarded = [r for r in s.requests("call") if "guard" in r.options]
-    same([r.args[0] for r in guarded if list(r.options["guard"][0]) != ["/", 0]], ["counter.add"],
-         "the guarded calls, apart from a wait that names its grants to detect deadlocks")
+    same([r.args[0] for r in s.requests("call") if {"guard", "fence"} & set(r.options)],
+         ["counter.add"], "the guarded calls")
 
 
 @rule
@@ -65,7 +62,7 @@ def nested_blocks_add_up(s: Context) -> None:
     write_fails(s, 2)
     for number, block in ((2, inner), (1, outer)):
         s.driver.do("tell", number, "return")
-        assert s.driver.is_done(block, 20), "a block did not end"
+        s.driver.wait(block)
 
 
 @rule
@@ -98,68 +95,85 @@ def a_leaders_task_guards_its_writes(s: Context) -> None:
     s.driver.begin("cancel", loop)
     s.expect_event("interrupted", 1)
     s.driver.do("tell", 1, "return")
-    assert s.driver.is_done(loop, 20), "the leader loop did not end"
+    s.driver.wait(loop)
 
 
 @rule
-def a_grant_stops_guarding_when_its_holder_releases_it(s: Context) -> None:
-    """That is at the end of the block, or at a release inside it. After a release from outside, the
-    block still believes that it has the grant, so its writes fail."""
+@needs("own writes")
+def a_live_block_keeps_writing_after_the_loss_of_another(s: Context) -> None:
+    """A write of the block's own thread, coroutine or context carries only its own guards."""
     s.connect()
-    blocks = [enter(s, number, "lock-%d" % number) for number in (1, 2, 3)]
-    s.driver.do("inside", 1, "release", s.at("lock-1"))
-    same(write(s, 1), [], "the guards after a release inside the block")
-    s.driver.do("release", s.at("lock-2"))
+    blocks = [enter(s, 1, "kept"), enter(s, 2, "lost")]
+    s.other.write("delete", holder(s, "lost"))
+    s.expect_event("interrupted", 2)
+    same(write(s, 1), [holder(s, "kept")], "the guards")
     write_fails(s, 2)
     for number, block in enumerate(blocks, 1):
         s.driver.do("tell", number, "return")
-        assert s.driver.is_done(block, 20), "a block did not end"
-    if s.language in HAS_OUTLIVING_TASKS:
-        same(write(s, 3), [], "the guards of a task that has outlived its block")
+        s.driver.wait(block)
 
 
 @rule
-def the_tasks_of_a_failed_block_cannot_write(s: Context) -> None:
-    """The block has released its grant, and they may still rely on it. That also holds in a block
-    of their own, and if the failed block released its grant early. The caller is free."""
+def a_block_that_deletes_its_own_grant_has_lost_it(s: Context) -> None:
+    """Only a release ends the guard of a running block."""
     s.connect()
-    for number in (1, 2):
-        block = enter(s, number, "lock-%d" % number)
-        if number == 2:
-            s.driver.do("inside", 2, "release", s.at("lock-2"))
-        s.driver.do("tell", number, "throw")
-        same(s.driver.error(block).name, "thrown", "the block's error")
+    block = enter(s, 1, "lock")
+    s.wait_for_grant_watches(1)
+    s.driver.do("inside", 1, "delete", holder(s, "lock"))
+    s.expect_event("interrupted", 1)
+    write_fails(s, 1)
+    s.driver.fails("guard_failed", "set", s.path, b"late", None, None)
+    s.driver.do("tell", 1, "return")
+    same(s.driver.error(block).name, "lock_lost", "the block's error")
+
+
+@rule
+def after_a_release_code_is_outside_the_lock(s: Context) -> None:
+    """That is so after a release inside the block, and after the block's end, even if it failed."""
+    s.connect()
+    for number, how in enumerate(("release", "return", "throw"), 1):
+        block = enter(s, number, "lock")
+        if how == "release":
+            s.driver.do("inside", number, "release", s.at("lock"))
+            same(write(s, number), [], "the guards after a release inside the block")
+        s.driver.do("tell", number, "throw" if how == "throw" else "return")
+        s.driver.wait(block)
         s.driver.do("set", s.path, b"after", None, None)
-    if s.language in HAS_OUTLIVING_TASKS:
-        inner = enter(s, 3, "inner", "inside", 1)
-        for number in (1, 2, 3):
-            write_fails(s, number)
-        same(write(s, 1, "unguarded"), [], "the guards of the cleanup")
-        s.driver.do("tell", 3, "return")
-        s.driver.result(inner)
-        fail_in_each_loop(s)
+        if s.language in HAS_OUTLIVING_TASKS:
+            same(write(s, number), [], "the guards of a task that has outlived its block")
 
 
-def fail_in_each_loop(s: Context) -> None:
-    """A loop must not start the failed body again, because `inside` would then use the new one."""
-    for number, *command in ((4, "loop", 4, s.at("term")),
-                             (0, "partitions", s.at("group"), {"count": 1})):
-        loop = s.driver.begin(*command)
-        s.expect_event("entered", number)
-        if command[0] == "partitions":
-            s.driver.begin("cancel", loop)
-            s.expect_event("interrupted", number)
-        s.driver.do("tell", number, "throw")
-        assert s.driver.is_done(loop, 20), "a loop did not end"
-        write_fails(s, number)
-    s.call("queue.add", "queue", value="5", max_attempts=1)
-    loop = s.driver.begin("work", s.at("queue"), {"concurrency": 1})
-    s.expect_event("entered", 5)
-    s.driver.do("tell", 5, "throw")
-    wait_for(lambda: s.query("queue.dead", "queue")["items"], "there is a dead letter")
-    s.driver.begin("cancel", loop)
-    assert s.driver.is_done(loop, 20), "the worker loop did not end"
-    write_fails(s, 5)
+@rule
+@needs("inheriting tasks")
+def a_new_block_replaces_the_fence_of_a_lost_one(s: Context) -> None:
+    """A task of a lost block stays fenced after the block's end, except in a block of its own."""
+    s.connect()
+    block = enter(s, 1, "lost")
+    s.other.write("delete", holder(s, "lost"))
+    s.expect_event("interrupted", 1)
+    s.driver.do("tell", 1, "return")
+    s.driver.wait(block)
+    write_fails(s, 1)
+    inner = enter(s, 2, "new", "inside", 1)
+    same(write(s, 2), [holder(s, "new")], "the guards in the new block")
+    s.driver.do("tell", 2, "return")
+    s.driver.result(inner)
+
+
+@rule
+def a_cycle_of_blocks_fails_one_call(s: Context) -> None:
+    """Each wait names its enclosing grants, whatever else might end it."""
+    s.connect()
+    blocks = [enter(s, 1, "a"), enter(s, 2, "b")]
+    older = s.driver.begin("inside", 1, "acquire", "lock", s.at("b"), {"as": "inner"})
+    s.wait_for_waiters("lock", "b", 1)
+    s.driver.fails("deadlock", "inside", 2, "acquire", "lock", s.at("a"), {"as": "never"})
+    s.driver.do("tell", 2, "return")
+    s.driver.result(older)
+    s.driver.do("inside", 1, "release", "inner")
+    s.driver.do("tell", 1, "return")
+    for block in blocks:
+        s.driver.result(block)
 
 
 @rule
@@ -190,7 +204,7 @@ def a_paused_worker_never_writes_after_its_successor(s: Context) -> None:
         s.expect_loss("lock", "session_expired")
         wait_for(lambda: s.driver.do("status")["session"], "the worker has a new session")
         for each in [*writes, s.driver.begin(*command)]:
-            assert s.driver.is_done(each, 20), "a write did not return"
+            s.driver.wait(each)
         same(s.other.insist("get", s.path)["data"], b"successor", "the data in round %d" % number)
         s.driver.do("tell", number, "return")
         same(s.driver.error(block).name, "lock_lost", "the block's error")

@@ -1,13 +1,11 @@
 """The table of certificates, host names, access files and values in input_table.py."""
 from typing import List
 
-from commands import Driver, Failed, Skipped
+from commands import START_S, Driver, Failed, Skipped
 from context import Context, rule
 from input_table import BINARY_VALUES, DATA, VALUES, Case, shows_key, table
 from servers import SmallDisk
 from tidelock import same
-
-START_S = 120
 
 
 def outcome(driver: Driver, case: Case, timeout_ms: int) -> Failed:

@@ -15,15 +15,13 @@ def fill(s: Context) -> None:
         s.other.write("multi", [["create", s.at(name), None] for name in part])
 
 
-def move_before_pages(s: Context, count: int, has_snapshots: bool = True) -> None:
+def move_before_pages(s: Context, count: int) -> None:
     """Renames a child from one end of the listing to the other before the client gets each of the
     next `count` pages that have a successor."""
     moves, lock, rewrite = iter(range(count)), threading.Lock(), s.proxy.rewrite
 
     def rewrite_page(message: List[Any]) -> bytes:
         page = message[3] if message[0] == 1 and isinstance(message[3], dict) else {}
-        if not has_snapshots:
-            page.pop("snapshot", None)
         with lock:
             i = next(moves, None) if page.get("more") else None
             if i is not None:
@@ -66,17 +64,6 @@ def a_listing_starts_again_after_a_failover(s: Context) -> None:
     s.proxy.loses = loses
     expect_one_moment(s.driver.do("children", s.path))
     assert len({r.connection for r in s.requests("children")}) > 1, "the connection was not lost"
-
-
-@rule
-def a_listing_without_a_snapshot_is_right_or_fails(s: Context) -> None:
-    """A server before 0.5.0 returns no `snapshot`. Start again if a page has another `stat.pzxid`
-    than the first page, and fail with `busy` after 10 attempts."""
-    fill(s)
-    s.connect()
-    move_before_pages(s, 11, has_snapshots=False)
-    s.driver.fails("busy", "children", s.path)
-    expect_one_moment(s.driver.do("children", s.path))
 
 
 @rule

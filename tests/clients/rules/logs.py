@@ -25,6 +25,7 @@ def connections_sessions_and_losses_are_logged(s: Context) -> None:
     s.other.write("delete", path)
     lost = logged(s, "grant_lost", "cause")
     same([lost["path"], lost["token"], lost["cause"][:7]], [path, token, "no_node"], "the loss")
+    s.driver.do("release", s.at("lock"))
     with s.proxy.outage():
         logged(s, "disconnected", "cause")
         logged(s, "connect_failed", "cause")

@@ -56,7 +56,7 @@ def expect_local(s: Context, kind: str, path: str) -> None:
         before = stats(s)["local"]
         expect(s, kind, path)
         return bool(stats(s)["local"] > before)
-    wait_for(is_local, "the mirror serves %s of %s from memory" % (kind, path), 30)
+    wait_for(is_local, "the mirror serves %s of %s from memory" % (kind, path))
 
 
 def catch_up(s: Context) -> None:
@@ -101,7 +101,7 @@ def a_mirror_answers_from_memory_as_the_server_would(s: Context) -> None:
     s.driver.do("mirror", s.path, None, None, True)
     unread = (s.at("unread-%d" % i) for i in itertools.count())
     wait_for(lambda: not s.driver.do("mirror_exists", next(unread)) and stats(s)["local"],
-             "a linearizable mirror gives the first answer for a missing node from memory", 30)
+             "a linearizable mirror gives the first answer for a missing node from memory")
 
 
 @rule
@@ -242,7 +242,7 @@ def a_mirror_follows_the_permissions_of_its_user(s: Context) -> None:
     for _ in range(3):
         same(ask(s, "get", s.at("open")), "not_permitted", "the answer after the change")
     wait_for(lambda: ask(s, "children", s.path) == [] and stats(s)["bytes"] and
-             not stats(s)["problem"], "the mirror is loaded again", 30)
+             not stats(s)["problem"], "the mirror is loaded again")
     change("deny", s.path)
     for _ in range(3):
         same(ask(s, "children", s.path), "not_permitted", "the answer for the mirror's root")

@@ -2,7 +2,7 @@
 import time
 from typing import Any, Dict, List, Tuple
 
-from context import Context, rule
+from context import HAS_OUTLIVING_TASKS, Context, rule
 from tidelock import same, wait_for
 
 GLANCE_S = 0.1  # time for something that must not happen
@@ -23,7 +23,7 @@ def stop(s: Context, loop: int, *running: int) -> None:
     for number, count in counts.items():
         s.expect_event("interrupted", number, count=count + 1)
         s.driver.do("tell", number, "return")
-    assert s.driver.is_done(loop, 20), "the partitions loop did not end"
+    s.driver.wait(loop)
 
 
 def events(s: Context, *begin: Any) -> List[Any]:
@@ -61,19 +61,22 @@ def write(s: Context, number: int) -> None:
 @rule
 def a_partition_moves_only_after_its_task_has_returned(s: Context) -> None:
     """Run each task as a block under its partition's grant. When the partition is no longer
-    assigned, signal the task, and release after it has returned. Its writes succeed until then."""
+    assigned, signal the task, and release after it has returned. Its writes succeed until then.
+    The partition was taken away, so whatever the task has started stays fenced."""
     loop = start(s)
     same([[e["kind"], e["path"]] for e in s.driver.do("status")["loops"]],
          [["partitions", s.at("group")]], "the loops")
     member, moved = rival(s)
     s.expect_event("interrupted", moved)
     write(s, moved)
-    same([token for _, token in s.requests("set")[-1].options["guard"]],
-         [s.expect_event("entered", moved)[2]], "the tokens that guard the task's write")
+    assert s.expect_event("entered", moved)[2] in [token for _, token in s.guards("set")], \
+        "the task's write lacks its guard"
     time.sleep(GLANCE_S)
     same(take(s, member, moved), None, "the grant of a partition whose task is still running")
     s.driver.do("tell", moved, "return")
-    grant = wait_for(lambda: take(s, member, moved), "the partition is released", 10)
+    grant = wait_for(lambda: take(s, member, moved), "the partition is released")
+    if s.language in HAS_OUTLIVING_TASKS:
+        s.driver.fails("guard_failed", "inside", moved, "set", s.path, b"", None, None)
     same(events(s, "interrupted"), [["interrupted", moved]], "the interruptions")
     release(s, member)
     time.sleep(GLANCE_S)
@@ -95,7 +98,7 @@ def a_partition_that_moves_on_withdraws_its_acquisition(s: Context) -> None:
     waiting, = wait_for(lambda: [r for r in s.requests("call")
                                  if r.args[0] == "partitions.acquire"], "the loop acquires")
     s.other.write("delete", results(s, "partitions.join")[0]["path"])
-    wait_for(lambda: waiting.done, "the acquisition ends", 10)
+    wait_for(lambda: waiting.done, "the acquisition ends")
     release(s, grant)
     s.expect_event("entered", 0)
     same(len(results(s, "partitions.join")), 2, "the memberships")
@@ -117,7 +120,7 @@ def a_reassigned_partition_is_no_failure(s: Context) -> None:
     stored = s.other.insist("get", s.at("group/assignment"))["data"]
     s.other.write("set", s.at("group/assignment"), stored[:8] + bytes(8))  # no call waits for this
     release(s, grant)
-    wait_for(lambda: waiting.done, "the acquisition ends", 10)
+    wait_for(lambda: waiting.done, "the acquisition ends")
     same(waiting.result, None, "the result of the acquisition")
     s.other.write("set", s.at("group/assignment"), stored)
     s.expect_event("entered", 0)
@@ -148,18 +151,19 @@ def a_partitions_task_is_restarted(s: Context) -> None:
 
 @rule
 def a_partitions_loop_survives_an_expired_session(s: Context) -> None:
-    """Stop the tasks, wait for them, and join again in a new session. The loop looks after its
-    grants, so their loss does not block the client's other writes."""
+    """Stop the tasks, wait for them, and join again in a new session. The lost partitions fence
+    the client until their tasks have returned."""
     loop = start(s, reopen=None)
     s.end_session()
     for number in (0, 1):
         s.expect_event("interrupted", number)
     wait_for(lambda: s.driver.do("status")["session"], "the client has a new session")
-    s.driver.do("set", s.path, b"", None, None)
+    s.driver.fails("guard_failed", "set", s.path, b"", None, None)
     for number in (0, 1):
         s.driver.do("tell", number, "return")
     for number in (0, 1):
         s.expect_event("entered", number, count=2)
+    for number in (0, 1):
         write(s, number)
     with s.proxy.outage():
         pass
@@ -181,8 +185,8 @@ def a_stopped_partitions_loop_waits_for_its_tasks_and_then_leaves(s: Context) ->
     assert not s.driver.is_done(loop, GLANCE_S), "the loop ended before its task"
     same(s.exists(grants[0]["path"]), True, "whether the membership exists")
     s.driver.do("tell", 1, "throw")
-    assert s.driver.is_done(loop, 20), "the partitions loop did not end"
-    wait_for(lambda: not any(s.exists(grant["path"]) for grant in grants), "all is released", 10)
+    s.driver.wait(loop)
+    wait_for(lambda: not any(s.exists(grant["path"]) for grant in grants), "all is released")
     same(s.driver.do("status")["loops"], [], "the loops")
 
 
@@ -199,7 +203,7 @@ def closing_keeps_a_partition_until_its_task_has_returned(s: Context) -> None:
     s.driver.do("tell", 0, "return")
     s.driver.result(closing)
     s.driver.result(loop)
-    wait_for(lambda: not s.exists(grant["path"]), "the partition is released", 10)
+    wait_for(lambda: not s.exists(grant["path"]), "the partition is released")
 
 
 @rule

@@ -10,7 +10,7 @@ def member(s: Context, after: int = 0) -> Dict[str, Any]:
     def find() -> Any:
         found = s.query("registry.get", "group", id="web")
         return found and found["token"] > after and found
-    return wait_for(find, "the client is registered", 30)
+    return wait_for(find, "the client is registered")
 
 
 def register(s: Context) -> None:

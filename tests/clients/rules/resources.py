@@ -22,7 +22,7 @@ def expect_no_growth(s: Context, one_round: Callable[[int], None]) -> None:
         one_round(number)
     # One low count suffices: closing starts short-lived threads, which deliver the losses.
     with contextlib.suppress(AssertionError):
-        wait_for(is_back, "", 10)
+        wait_for(is_back, "")
         return
     raise AssertionError("tasks and descriptors grew from %s to %s" % (before, counts()))
 
@@ -50,7 +50,7 @@ def closed_streams_and_released_grants_leave_nothing_behind(s: Context) -> None:
             s.driver.do("stop", key)
         newest = s.proxy.connections[-1].number
         wait_for(lambda: sum({"watch": 1, "unwatch": -1}.get(r.method, 0) for r in s.proxy.requests
-                             if r.connection == newest) <= 0, "the client sends unwatch", 10)
+                             if r.connection == newest) <= 0, "the client sends unwatch")
 
     s.connect()
     expect_no_growth(s, one_round)

@@ -1,7 +1,7 @@
 """Sequence numbers, acknowledgements, retries and abandoned writes."""
 from typing import List
 
-from context import Context, rule
+from context import WAIT_MS, Context, rule
 from proxy import CAUSE
 from tidelock import same, wait_for
 
@@ -14,7 +14,8 @@ def a_write_that_stays_rejected_is_abandoned(s: Context) -> None:
     s.proxy.rejections += [("call", "busy")] * 1000
     error = s.driver.error(s.driver.begin("lock", s.at("late"), 500))
     assert error.name in ("busy", "timeout"), str(error)  # a local timer may fire first
-    wait_for(lambda: s.requests("call")[-1].options.get("abandon"), "the call is abandoned", 5)
+    wait_for(lambda: s.requests("call")[-1].options.get("abandon"), "the call is abandoned")
+    assert len(s.requests("call")) < 40, "the retries outlasted the call's time limit"
     s.proxy.rejections = [("create", "disk_full")] * 1000
     s.driver.fails("disk_full", "create", s.at("rejected"), b"", {})
     s.driver.do("set", s.path, b"after", None, None)
@@ -78,16 +79,16 @@ def results_after_a_waiting_call_are_released(s: Context) -> None:
 
     s.connect()
     s.driver.do("call", "echo.back", "x" * 20000)
-    wait_for(lambda: acked(1, []), "an idle client acknowledges a large result", 10)
+    wait_for(lambda: acked(1, []), "an idle client acknowledges a large result")
     held = s.call("lock.acquire", "standby")
     waiting = s.driver.begin("lock", s.at("standby"), None)
     s.wait_for_waiters("lock", "standby", 1)
     s.driver.do("call", "echo.back", "x" * 20000)
-    wait_for(lambda: acked(3, [2]), "the client acknowledges all but the waiting call", 10)
+    wait_for(lambda: acked(3, [2]), "the client acknowledges all but the waiting call")
     for number in [s.driver.begin("set", s.path, b"ack", None, None) for _ in range(64)]:
         s.driver.result(number)
     wait_for(lambda: any(r.args[1] > 3 for r in s.requests("session.ack")),
-             "the client acknowledges many small results", 10)
+             "the client acknowledges many small results")
     s.other.write("call", "lock.release", held)
     s.driver.result(waiting)
 
@@ -111,7 +112,7 @@ def a_persistent_rejection_reaches_the_application(s: Context) -> None:
         s.driver.fails(name, "get", s.path)
     s.proxy.rejections.append(("watch", "persistent busy"))
     s.driver.do("watch", s.path, False)
-    s.driver.fails("busy", "next", s.path, 15000)
+    s.driver.fails("busy", "next", s.path, WAIT_MS)
 
 
 @rule

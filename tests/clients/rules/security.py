@@ -8,7 +8,7 @@ from typing import Any, List
 from context import Context, rule
 from proxy import Listener, close, dial, start
 from servers import Files, SecuredServers, Servers
-from tidelock import same
+from tidelock import same, wait_for
 
 
 def direct(s: Context, access: str, **options: Any) -> None:
@@ -40,14 +40,20 @@ def only_a_server_of_the_cluster_gets_the_key(s: Context) -> None:
         plain.settimeout(5)
         with contextlib.suppress(OSError), context.wrap_socket(plain, server_side=True) as tls:
             received.append(tls.recv(1000))
+        received.append(b"")
+
+    def refuses(word: str, **options: Any) -> bool:
+        """C and Lua keep trying until their timeout, which may be too short for one handshake."""
+        connect = s.driver.begin("connect", s.connect_options(timeout_ms=500, **options))
+        error = s.driver.error(connect, what="a connection to the wrong server")
+        return error.name in ("unreachable", "tls_required") and word.lower() in error.text.lower()
 
     cluster = s.enter_context(SecuredServers(1))
     files = cluster.certificates
     files.cluster_certificate("other")
-    options = s.connect_options(servers=cluster.servers, access=None, timeout_ms=3000)
-    error = s.driver.error(s.driver.begin("connect", options))  # C and Lua keep trying
-    assert error.name in ("tls_required", "unreachable") and "TLS" in error.text, str(error)
-    s.connect_fails("unreachable", servers=cluster.servers, access=files.path("other/ca.pem"))
+    wait_for(lambda: refuses("TLS", servers=cluster.servers, access=None), "the error names TLS")
+    wait_for(lambda: refuses("certificate", servers=cluster.servers,
+                             access=files.path("other/ca.pem")), "the error names the certificate")
 
     files.issue("user", "prod/ca", "URI:spiffe://prod/web,DNS:web.example")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -55,7 +61,8 @@ def only_a_server_of_the_cluster_gets_the_key(s: Context) -> None:
     received: List[bytes] = []
     listener = Listener(impostor)
     s.callback(listener.close)
-    s.connect_fails("unreachable", servers=listener.address, access=cluster.access)
+    wait_for(lambda: refuses("", servers=listener.address, access=cluster.access) and received,
+             "the client has tried the server with a user's certificate")
     same(b"".join(received), b"", "the data sent to a server with a user's certificate")
 
     access = cluster.read("app.access")

@@ -36,7 +36,7 @@ def a_silent_server_is_left_before_the_session_expires(s: Context) -> None:
     s.driver.do("create", s.at("kept"), b"", {"ephemeral": True})
     s.proxy.freeze_server()
     wait_for(lambda: any(r.done for r in s.requests("session.attach")),
-             "the client attaches its session at another server", 17)
+             "the client attaches its session at another server")
     s.driver.do("set", s.at("kept"), b"moved", None, None)
     same(len(s.requests("session.open")), 1, "the number of sessions that it opened")
 
@@ -82,6 +82,7 @@ def a_client_can_open_a_new_session(s: Context) -> None:
         same(s.driver.error(waiting).name, "session_expired", "the error of the waiting call")
         s.expect_loss("lock", "session_expired")
         s.expect_kinds("session", "expired")
+        s.driver.do("release", s.at("lock"))
         s.driver.do("set", s.path, b"x", None, None)
         same(s.requests("set")[-1].options["seq"], 1, "`seq` of the new session's first write")
         s.expect_kinds("session", "opened")

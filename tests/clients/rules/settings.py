@@ -1,7 +1,7 @@
 """Server lists, prefixes, waits that are sent again, and deleted configurations."""
 import time
 
-from context import Context, rule
+from context import NEVER_MS, Context, rule
 from tidelock import same, wait_for
 
 
@@ -18,13 +18,13 @@ def a_call_that_is_sent_again_has_its_remaining_wait(s: Context) -> None:
     """A new leader would otherwise start the wait again."""
     s.call("lock.acquire", "taken")
     s.connect()
-    waiting = s.driver.begin("lock", s.at("taken"), 60000)
+    waiting = s.driver.begin("lock", s.at("taken"), NEVER_MS)
     s.wait_for_waiters("lock", "taken", 1)
     time.sleep(0.2)
     s.proxy.cut()
     wait_for(lambda: len(s.requests("call")) > 1, "the call is sent again")
     remaining = s.requests("call")[-1].options["timeout_ms"]
-    assert 30000 < remaining <= 59800, "the second copy waits for %d ms" % remaining
+    assert NEVER_MS / 2 < remaining <= NEVER_MS - 200, "the second copy waits for %d ms" % remaining
     s.driver.do("cancel", waiting)
     s.driver.error(waiting)
 

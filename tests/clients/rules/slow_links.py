@@ -36,7 +36,7 @@ def keeps_connection(s: Context, ms: float) -> None:
             r.arrived for r in s.requests("session.attach") if not r.options])
 
     started = time.monotonic()
-    wait_for(lambda: age() > ms / 1000, "the client keeps its connection", ms / 1000 + 2)
+    wait_for(lambda: age() > ms / 1000, "the client keeps its connection")
 
 
 @contextlib.contextmanager
@@ -66,7 +66,7 @@ def a_large_response_on_a_slow_link_costs_no_session(s: Context, session_ms: int
     s.driver.do("set", s.path, b"", None, s.at("kept"))
     wait_for(lambda: all(s.proxy.connections[r.connection].closed
                          for r in s.requests("session.attach") if r.options),
-             "the client closes the auxiliary connection", 2 * session_ms / 1000)
+             "the client closes the auxiliary connection")
 
 
 @rule
@@ -97,24 +97,10 @@ def loading_a_mirror_on_a_slow_link_costs_no_session(s: Context, session_ms: int
 
 @rule
 @scaled
-def a_slow_response_of_an_older_server_is_awaited(s: Context, session_ms: int) -> None:
-    """Without an auxiliary connection, still keep a connection on which bytes arrive."""
-    s.write("node", DATA)
-    s.proxy.unknown = "auxiliary"
-    s.connect(["auxiliary"], session_ms=session_ms, timeout_ms=SLOW_MS)
-    s.proxy.rates["responses"] = RATE
-    reading = s.driver.begin("get", s.at("node"))
-    keeps_connection(s, 0.65 * session_ms)  # the first renewal is overdue at half of the timeout
-    s.proxy.rates.clear()
-    same(s.driver.result(reading)[0] == DATA, True, "whether the data arrived")
-
-
-@rule
-@scaled
 def a_server_that_freezes_during_an_upload_is_left(s: Context, session_ms: int) -> None:
     """Give an upload more time only while the server responds on the auxiliary connection."""
     s.write("node", b"")
     s.connect(session_ms=session_ms, timeout_ms=SLOW_MS)
     s.proxy.freeze_server()
     writing = s.driver.begin("set", s.at("node"), DATA, None, None)
-    same(s.driver.result(writing, 2 * session_ms / 1000), 1, "the version")
+    same(s.driver.result(writing), 1, "the version")

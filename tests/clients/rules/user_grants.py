@@ -111,15 +111,14 @@ def a_declared_grant_guards_with_all_its_nodes(s: Context) -> None:
     write = ["set", s.path, b"", None, s.at(name)] if s.language == "c" \
         else ["inside", 1, "set", s.path, b"", None, None]
     s.driver.do(*write)
-    same(sorted(s.requests("set")[-1].options["guard"]), [[path, token] for path in nodes(s, name)],
-         "the guards")
+    same(s.guards("set"), [(path, token) for path in nodes(s, name)], "the guards")
     s.other.write("delete", s.at(name + "/right"))
     s.expect_loss(name, "no_node")
     s.expect_event("interrupted", 1)
     s.driver.fails("guard_failed", *write)
     s.driver.do("tell", 1, "return")
     same(s.driver.error(block).name, "lock_lost", "the block's error")
-    wait_for(lambda: not nodes(s, name), "the release frees the remaining node", 10)
+    wait_for(lambda: not nodes(s, name), "the release frees the remaining node")
 
 
 @rule
@@ -172,7 +171,7 @@ def a_late_declared_grant_is_given_back(s: Context) -> None:
         late["call"] = s.driver.begin("call", function_of(s, "enter_both"), {"path": s.at("call")})
         wait_for(lambda: all(nodes(s, name) for name in late), "the servers grant the gates")
         cancel(s, late)
-    wait_for(lambda: not any(nodes(s, name) for name in late), "the client releases them", 10)
+    wait_for(lambda: not any(nodes(s, name) for name in late), "the client releases them")
 
 
 @rule
@@ -182,11 +181,11 @@ def a_grant_is_given_back_even_if_its_release_function_fails(s: Context) -> None
     install(s)
     s.driver.do(*acquire(s, "jammed"))
     s.driver.fails("refused", "release", s.at("jammed"))
-    wait_for(lambda: not nodes(s, "jammed"), "the client deletes the nodes", 10)
+    wait_for(lambda: not nodes(s, "jammed"), "the client deletes the nodes")
     s.driver.do(*acquire(s, "enter_both"))
     s.proxy.rejections += [("call", "persistent disk_full")]
     s.driver.do("release", s.at("enter_both"))
-    wait_for(lambda: not nodes(s, "enter_both"), "the client deletes the nodes", 10)
+    wait_for(lambda: not nodes(s, "enter_both"), "the client deletes the nodes")
 
 
 @rule

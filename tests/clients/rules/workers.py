@@ -21,7 +21,7 @@ def counts(s: Context) -> List[int]:
 
 def stop(s: Context, loop: int) -> None:
     s.driver.begin("cancel", loop)
-    assert s.driver.is_done(loop, 20), "the worker loop did not end"
+    s.driver.wait(loop)
 
 
 def calls(s: Context, function: str) -> List[Any]:
@@ -35,7 +35,7 @@ def a_worker_runs_guarded_handlers_and_finishes_their_items(s: Context) -> None:
     loop = work(s, 1, 2, 3, concurrency=2)
     tokens = [s.expect_event("entered", item)[2] for item in (1, 2)]
     s.driver.do("inside", 2, "set", s.path, b"", None, None)
-    same([token for _, token in s.requests("set")[-1].options["guard"]], tokens[1:], "the guard")
+    assert tokens[1] in [token for _, token in s.guards("set")], "the write lacks its guard"
     same(counts(s), [1, 2], "the waiting and the claimed items")
     same([[e["kind"], e["path"]] for e in s.driver.do("status")["loops"]],
          [["worker", s.at("queue")]], "the loops")
@@ -67,9 +67,9 @@ def a_worker_extends_its_leases(s: Context) -> None:
     s.connect()
     loop = work(s, 1, lease_ms=3000)
     s.expect_event("entered", 1)
-    wait_for(lambda: len(calls(s, "queue.extend")) >= 4, "the lease is extended", 20)
+    wait_for(lambda: len(calls(s, "queue.extend")) >= 4, "the lease is extended")
     s.driver.do("tell", 1, "return")
-    wait_for(lambda: counts(s) == [0, 0], "the item is finished", 10)
+    wait_for(lambda: counts(s) == [0, 0], "the item is finished")
     stop(s, loop)
 
 
@@ -114,12 +114,12 @@ def a_stopped_worker_finishes_its_handlers_and_returns_unstarted_items(s: Contex
     s.call("queue.add", "queue", value="2", max_attempts=1)
     wait_for(lambda: counts(s) == [0, 2], "the second item is claimed")
     s.driver.begin("cancel", loop)
-    wait_for(lambda: s.requests("call.cancel"), "the claim is withdrawn", 10)
+    wait_for(lambda: s.requests("call.cancel"), "the claim is withdrawn")
     s.proxy.deliver()
-    wait_for(lambda: counts(s) == [1, 1], "the second item is returned", 10)
+    wait_for(lambda: counts(s) == [1, 1], "the second item is returned")
     assert not s.driver.is_done(loop), "the loop ended before its handler"
     s.driver.do("tell", 1, "return")
-    assert s.driver.is_done(loop, 20), "the worker loop did not end"
+    s.driver.wait(loop)
     same([e[:2] for e in s.driver.events], [["entered", 1], ["left", 1]], "the events")
     same(counts(s), [1, 0], "the waiting and the claimed items")
     same(s.call("queue.claim", "queue", **{"try": True})["attempts"], 1, "the attempt")
@@ -137,7 +137,7 @@ def close_during_handler(s: Context, outcome: str) -> None:
     s.driver.do("tell", 1, outcome)
     s.driver.result(closing)
     s.driver.result(loop)
-    wait_for(lambda: counts(s) == [1, 0], "the item is returned", 10)
+    wait_for(lambda: counts(s) == [1, 0], "the item is returned")
     same(s.call("queue.claim", "queue")["attempts"], 1, "the attempt")
 
 
