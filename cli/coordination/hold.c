@@ -228,7 +228,7 @@ static int await_grant(struct holding *h, struct remote_question *q)
 }
 
 /* --wait 0 is no time limit: kind->pack_take() tells the recipe not to wait. A worker waits for
- * items whatever its --timeout is. */
+ * items whatever its --timeout is, and is in no deadlock meanwhile. */
 static int take(struct holding *h)
 {
     const uint64_t timeout_ms = h->kind->worker == NULL ? options_number(h->o, FLAG_TIMEOUT, 0) : 0;
@@ -238,9 +238,14 @@ static int take(struct holding *h)
                                       .args_count = 2,
                                       .write = true,
                                       .wait_ms = wait_ms };
-    struct buf params = { 0 };
-    int code;
+    struct buf params = { 0 }, options = { 0 };
+    int code = h->kind->worker != NULL ? 0 : guards_pack_holding(&h->remote, &options, &request.options_count);
 
+    if (code != 0) {
+        buf_fini(&options);
+        return code;
+    }
+    request.options = buf_bytes(&options);
     pack_cstr(&params, h->kind->take);
     h->kind->pack_take(&params, h->o);
     request.params = buf_bytes(&params);
@@ -251,6 +256,7 @@ static int take(struct holding *h)
     code = await_grant(h, &q);
     h->remote.patient_until_ms = 0;
     buf_fini(&params);
+    buf_fini(&options);
     if (!h->is_no_grant) return code;
     snprintf(h->remote.message, sizeof h->remote.message,
              "%s does not declare a grant: add `grant = {}` to its entry in the recipe's `about` table",
@@ -451,7 +457,7 @@ static void extend_claim(struct holding *h, uint64_t now_ms)
     buf_fini(&params);
 }
 
-/* Returns when it must be called again. */
+/* Returns the deadline of its next call, in milliseconds. */
 static uint64_t attend_worker(struct holding *h, int signo)
 {
     const uint64_t now_ms = clock_now_ms();

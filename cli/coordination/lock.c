@@ -48,16 +48,12 @@ static void pack_max_hold(struct buf *params, const struct options *o)
 /* --wait 0 does not wait at all; a lock that is not free is then answered with nil. */
 static void pack_acquire(struct buf *params, const struct options *o)
 {
-    /* Release 0.4.0 accepts a delay only for a plain lock, and may still lead during an upgrade. */
-    const bool has_delay = is_plain_lock(o) || options_given(o, FLAG_DELAY);
-
-    pack_map(params, 2u + options_given(o, FLAG_HOLDERS) + has_delay + options_given(o, FLAG_MAX_HOLD));
+    pack_map(params, 3u + options_given(o, FLAG_HOLDERS) + options_given(o, FLAG_MAX_HOLD));
     pack_paths(params, o);
     pack_max_hold(params, o);
     pack_cstr(params, "try");
     pack_bool(params, options_number(o, FLAG_WAIT, 1) == 0);
     pack_number(params, "limit", o, FLAG_HOLDERS);
-    if (!has_delay) return;
     /* An explicit delay also follows a release by another client, while the command runs. */
     pack_cstr(params, "delay");
     pack_uint(params, options_number(o, FLAG_DELAY, DELAY_MS_DEFAULT));

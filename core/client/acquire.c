@@ -46,6 +46,7 @@ void call_expect_grant(struct client_call *call, const struct grant_function *f,
                   "the only valid flags are TL_TRY, TL_REENTRANT and TL_NESTED");
     }
     call_grant(call, f);
+    call->fence = FENCE_CONTEXT;
     call->grant.is_typed = true;
     call->grant.flags = flags;
     call->limit_ms = CALL_LIMIT_NONE;
@@ -216,6 +217,7 @@ static void keep(const struct asking *a, const msgpack_object *grant)
     if (h == NULL)
         h = hold_add(a->client, grant, a->grant.release, release_name_of(a, grant));
     else if (a->grant.function->settle_shared == NULL) h->count++;
+    hold_set_fence(a->client, h, true);
     h->is_one_unit |= a->grant.is_one_unit;
     if (a->deadline_ms < h->deadline_ms) h->deadline_ms = a->deadline_ms;
 }

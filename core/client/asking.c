@@ -29,6 +29,7 @@ void asking_free(struct asking *a)
     buf_fini(&a->params);
     buf_fini(&a->options);
     buf_fini(&a->granted);
+    buf_fini(&a->why_text);
     listing_free(a->listing);
     free((char *) a->grant.release_name);
     free(a);
@@ -51,9 +52,13 @@ static void settle_grant(struct asking *a, struct answer *answer,
 
     if (a->role == GRANT_ACQUIRE) grant_settle(a, answer, result);
     if (a->role == GRANT_RELEASE) release_end(a, answer, result);
-    if (answer->result.code != 0 || a->grant.function->note_result == NULL) return;
+    if (a->grant.function->note_result == NULL) return;
     call_params_read(&p, METHOD_CALL, buf_bytes(&a->params));
-    a->grant.function->note_result(a->client, &p, rpc_member(result, "value"), a->began_ms);
+    if (answer->result.code == 0) {
+        a->grant.function->note_result(a->client, &p, rpc_member(result, "value"), a->began_ms);
+    } else if (a->role == GRANT_END && answer->result.code != ERR_SESSION_EXPIRED) { /* it may live on */
+        hold_set_fence(a->client, hold_find(a->client, rpc_uint(call_argument(&p, "token"), 0)), true);
+    }
     call_params_fini(&p);
 }
 
@@ -69,6 +74,8 @@ void asking_answer(struct asking *a, struct answer *answer, int code, const char
     zxid_note(a->client, answer->result.zxid);
     if (a->whole) answer_read_whole(answer, result);
     if (a->in_core && a->role != GRANT_NONE) settle_grant(a, answer, result);
+    if (a->creates_ephemeral && code == 0)
+        ephemerals_created(a->client, a->request.method, buf_bytes(&a->params), result);
     if (a->done != NULL && answer->result.code != 0 && !a->is_pause) {
         answer_describe(answer, a->client, a->request.method, buf_bytes(&a->params));
     }
@@ -243,31 +250,12 @@ static void take_limits(struct client_call *call, struct asking *a, const tl_sco
         call_fail(call, tl_scope_error(scope), NULL);
 }
 
-/* The new session must not hide the loss of a grant from a program that relies on it. */
-static void check_expired_grants(struct client_call *call, const struct asking *a)
-{
-    struct call_params p;
-
-    if (a->client->expired_tokens.len == 0 || !a->request.write) return;
-    if (a->role == GRANT_RELEASE || a->role == GRANT_END) {
-        call_params_read(&p, METHOD_CALL, buf_bytes(&a->params));
-        hold_forget_expired(a->client, rpc_uint(call_argument(&p, "token"), 0));
-        call_params_fini(&p);
-    } else if (call->lacks_guard && a->role == GRANT_NONE) {
-        call_fail(
-            call, ERR_SESSION_EXPIRED,
-            "a lock or other grant was lost with its session, and this write has no guard: "
-            "release that grant first, or call tl_reopen_session()");
-    }
-}
-
 static uint64_t asking_start(struct client_call *call, struct asking *a)
 {
     tl_client *c = call->client;
     const tl_scope *scope = call->persists ? NULL : scope_current();
 
     if (c->ending && a->role == GRANT_ACQUIRE) call_fail(call, ERR_CLOSED, NULL);
-    check_expired_grants(call, a);
     take_limits(call, a, scope);
     a->code = call->code;
     a->why = call->why;
@@ -302,6 +290,8 @@ static struct asking *asking_of(struct client_call *call, tl_done_fn done, void 
     a->grant = call->grant;
     if (a->grant.release_name != NULL)
         a->grant.release_name = text_dup(a->grant.release_name);
+    a->why_text = call->why_text;
+    a->creates_ephemeral = call->creates_ephemeral;
     a->whole = call->whole;
     a->is_pause = call->is_pause;
     a->began_ms = client_now_ms();
@@ -317,6 +307,7 @@ uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx)
     if (c->inherited) (void) client_fail(ERR_FORKED, NULL);
     client_lock(c);
     if (!c->freeing && !c->inherited) {
+        fence_call(call);
         struct asking *a = asking_of(call, done, ctx);
 
         if (call->release != NULL) commit_check(call);

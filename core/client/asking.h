@@ -22,7 +22,7 @@ struct asking {
     struct buf params,
         options; /* params are decoded only after a failure, and for a grant */
     struct page_reader *listing; /* NULL: the call has one page */
-    bool whole, is_pause;
+    bool whole, is_pause, creates_ephemeral;
     tl_done_fn done; /* NULL: nobody wants to know */
     void *ctx;
     uint64_t began_ms;
@@ -32,6 +32,7 @@ struct asking {
     bool in_core; /* else it ends with what follows */
     int code;
     const char *why;
+    struct buf why_text; /* as in struct client_call */
     bool maybe_done;
 
     enum grant_role role;

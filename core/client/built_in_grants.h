@@ -1,5 +1,5 @@
 /* built_in_grants.h -- what is particular to the grants of the built-in recipes. The wrappers pass
- * these descriptions to grants.h, so they also work with servers of 0.4.0, which declare no grants. */
+ * these descriptions to grants.h. */
 #ifndef CORE_CLIENT_BUILT_IN_GRANTS_H
 #define CORE_CLIENT_BUILT_IN_GRANTS_H
 

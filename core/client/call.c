@@ -146,13 +146,14 @@ void call_fini(struct client_call *call)
 {
     buf_fini(&call->params);
     buf_fini(&call->options);
+    buf_fini(&call->holding.packed);
     listing_free(call->listing);
     client_release(&call->client);
 }
 
 /* --- reading it again --- */
 
-static const msgpack_object *element(const msgpack_object *list, uint32_t i)
+const msgpack_object *call_element(const msgpack_object *list, uint32_t i)
 {
     const bool has_it =
         list != NULL && list->type == MSGPACK_OBJECT_ARRAY && i < list->via.array.size;
@@ -171,12 +172,12 @@ void call_params_read(struct call_params *p, enum method method, struct bytes pa
     (void) msgpack_unpack_next(&p->function, bytes, params.len, &at);
     *(is_recipe ? &p->operation : &p->path) = rpc_bytes(&p->function.data);
     if (method == METHOD_MULTI)
-        p->path = rpc_bytes(element(element(&p->function.data, 0), 1));
+        p->path = rpc_bytes(call_element(call_element(&p->function.data, 0), 1));
     if (!is_recipe || !value_is_sound(bytes_of(bytes + at, params.len - at))) return;
     (void) msgpack_unpack_next(&p->args, bytes, params.len, &at);
     p->path = rpc_bytes(rpc_member(&p->args.data, "path"));
     if (p->path.len == 0)
-        p->path = rpc_bytes(element(rpc_member(&p->args.data, "paths"), 0));
+        p->path = rpc_bytes(call_element(rpc_member(&p->args.data, "paths"), 0));
 }
 
 void call_params_fini(struct call_params *p)

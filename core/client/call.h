@@ -12,6 +12,7 @@
 #define CORE_CLIENT_CALL_H
 
 #include "core/client/client.h"
+#include "core/client/protocol/guard_lines.h"
 
 /* A limit of none: the call takes as long as it takes. */
 #define CALL_LIMIT_NONE UINT64_MAX
@@ -28,6 +29,13 @@ struct call_grant {
     bool is_one_unit;         /* as in struct hold */
 };
 
+/* Which losses fail a call, besides those of its guards. */
+enum call_fence {
+    FENCE_NONE = 0, /* a read, the library's own call, or the opt-out */
+    FENCE_CONTEXT,  /* the enclosing grants, and those of GUARDS_VARIABLE */
+    FENCE_CLIENT,   /* those, and everything that the client holds */
+};
+
 struct client_call {
     tl_client *client;
     struct client_request request;
@@ -40,16 +48,21 @@ struct client_call {
     bool whole;            /* the result itself is the value */
     bool persists;         /* also before it is first sent; belongs to no scope */
     bool own_timeout;      /* timeout_ms is the caller's own, so a scope does not replace it */
-    bool lacks_guard;      /* the application could have passed one */
+    bool creates_ephemeral;
+    enum call_fence fence;
+    const char *context;   /* the lines of a struct guard_context; or NULL */
+    struct guard_entries holding; /* the option `held` of an acquisition */
     bool is_pause;         /* nothing is sent: it succeeds after stop_after_ms */
     bool sends_itself;     /* its thread has nothing else to do: see turn_send() */
     uint64_t stop_after_ms; /* then it is cancelled and ends with ERR_TIMEOUT; NEVER_MS */
     struct call_grant grant;
     const tl_lock *release; /* of a transaction: the grant whose release follows it; or NULL */
+    const tl_guard *guard;  /* of a transaction's options; or NULL */
     int ops_count;          /* of that transaction */
     unsigned interrupts;   /* the client's count when the call began */
     int code;              /* it will not be asked, but end with this; 0 = none */
-    const char *why;       /* constant; NULL: the code's text */
+    const char *why;       /* constant, or in why_text; NULL: the code's text */
+    struct buf why_text;
     struct page_reader *listing; /* it reads all pages (listing.h); else NULL */
 };
 
@@ -85,20 +98,28 @@ int call_wait_number(struct client_call *call, const char *name, int64_t *number
 /* --- guards.c --- */
 
 struct guard_pairs {
-    struct buf pairs; /* [path, token], packed */
-    uint32_t count;
+    struct guard_entries entries;
     bool has_session;
 };
 
 void call_guard(struct client_call *call, const tl_guard *guard); /* NULL: none */
-/* The same, after the guard of the root node, which says that the caller cannot release them. */
-void call_guard_blocked(struct client_call *call, const tl_guard *held);
+/* The same, for grants that the caller cannot release while the call waits. */
+void call_guard_held(struct client_call *call, const tl_guard *held);
+/* Adds the guard that the program has passed, which may be NULL, and sets the call's fence. */
+void guard_list_add_given(struct guard_pairs *list, struct client_call *call, const tl_guard *guard);
 /* Packs the guard's full path and its token, as two values. */
 void call_put_guard(struct client_call *call, struct buf *b, const tl_guard *guard);
 void guard_list_add(struct guard_pairs *list, struct client_call *call, const tl_guard *guard);
 /* Adds the other locks that were acquired together with the guard's lock. */
 void guard_list_add_siblings(struct guard_pairs *list, tl_client *c, const tl_guard *guard);
 void guard_list_end(struct guard_pairs *list, struct client_call *call); /* frees the list */
+
+/* --- fence.c: under the lock --- */
+
+/* Adds the options `fence` and `holding`, or fails the call. It must be queued under the same hold
+ * of the lock. */
+void fence_call(struct client_call *call);
+void fence_node_deleted(void *client, struct bytes path, uint64_t token, bool by_owner);
 
 /* --- call.c --- */
 
@@ -113,6 +134,7 @@ struct call_params {
 void call_params_read(struct call_params *p, enum method method, struct bytes params);
 void call_params_fini(struct call_params *p);
 const msgpack_object *call_argument(const struct call_params *p, const char *name);
+const msgpack_object *call_element(const msgpack_object *list, uint32_t i); /* NULL: none */
 
 /* --- value.c --- */
 

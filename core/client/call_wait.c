@@ -113,10 +113,7 @@ int call_wait(struct client_call *call, const struct call_out *out)
         w.result.code == 0 && out->lock != NULL &&
         !session_covers(c, out->lock->token); /* this thread woke up late */
 
-    if (is_stale) { /* its caller cannot release it */
-        hold_forget(c, out->lock->token);
-        hold_forget_expired(c, out->lock->token);
-    }
+    if (is_stale) hold_forget(c, out->lock->token); /* its caller cannot release it */
     client_unlock(c);
     sem_destroy(&w.ended_signal);
     if (is_stale) {

@@ -152,7 +152,11 @@ void client_memory_free(tl_client *c)
     holds_clear(c);
     table_fini(&c->holds);
     table_fini(&c->backlog.groups);
-    buf_fini(&c->expired_tokens);
+    ephemerals_clear(&c->ephemerals);
+    ephemerals_clear(&c->lost_ephemerals);
+    table_fini(&c->ephemerals.by_path);
+    table_fini(&c->lost_ephemerals.by_path);
+    free(c->job_guards);
     buf_fini(&c->retried);
     free(c->prefix);
     free(c->tls);
@@ -178,6 +182,16 @@ int tl_reachable(tl_client *c)
         return client_fail(code, "no server has responded yet");
     }
     return client_fail(code, code == ERR_NO_QUORUM || why[0] == '\0' ? NULL : why);
+}
+
+uint64_t client_cluster_id(tl_client *c)
+{
+    if (c->inherited) return 0;
+    client_lock(c);
+    const uint64_t id = client_core_server(c->core).founding;
+
+    client_unlock(c);
+    return id;
 }
 
 /* --- turns --- */
@@ -296,11 +310,12 @@ static const char *options_wrong(const tl_options *o)
 static tl_client *client_new(const tl_options *o)
 {
     tl_client *c = mem_zalloc(sizeof *c);
+    const char *job_guards = getenv(GUARDS_VARIABLE);
 
     c->timeout_ms = o->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : o->timeout_ms;
     c->has_session = o->session_timeout_ms != 0;
     c->reopens = o->no_reopen == 0;
-    c->awaits_releases = o->reopen_session == 0;
+    if (job_guards != NULL) c->job_guards = text_dup(job_guards);
     c->reads = o->reads;
     c->max_lag_ms = o->max_lag_ms;
     c->prefix = text_dup(o->prefix == NULL ? "" : o->prefix);
@@ -314,6 +329,9 @@ static tl_client *client_new(const tl_options *o)
     c->references = 1;
     list_init(&c->loops);
     list_init(&c->joins);
+    list_init(&c->fence);
+    list_init(&c->ephemerals.all);
+    list_init(&c->lost_ephemerals.all);
     list_init(&c->backlog.blocked);
     list_init(&c->backlog.vacated);
     c->told = c->has_session ? TL_SESSION_OPENING : TL_SESSION_NONE;
@@ -341,6 +359,7 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
     if (!o->ignore_distance) connection_prefer_nearest(&c->connection);
     c->core = c->connection.core;
     client_core_on_late_result(c->core, grant_arrived_late, c);
+    client_core_on_deleted(c->core, fence_node_deleted, c);
     if (c->on_log != NULL) client_core_on_retry(c->core, log_note_retry, c);
 }
 

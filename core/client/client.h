@@ -33,6 +33,7 @@
 
 #include "core/base/list.h"
 #include "core/base/table.h"
+#include "core/client/binding.h"
 #include "core/client/connection.h"
 #include "core/client/local.h"
 #include "core/client/session_file.h"
@@ -49,6 +50,11 @@ struct acquire_backlog {
     size_t admitted;
 };
 
+struct ephemeral_set {
+    struct table by_path;
+    struct list all;
+};
+
 struct tl_client {
     struct list sibling; /* all of this process: fork.h */
     bool held;           /* its lock, by whoever forks */
@@ -58,8 +64,6 @@ struct tl_client {
     uint32_t timeout_ms;
     bool has_session, has_thread;
     bool reopens;         /* unless options.no_reopen */
-    bool awaits_releases; /* unless options.reopen_session */
-    struct buf expired_tokens; /* of the grants of expired sessions that were not released */
     bool opens_on_demand; /* a write has asked for the first session, which is not open yet */
     bool reopen_wanted;   /* once, as soon as the expiry has been reported */
     bool session_ended;   /* by the application: no other session is opened */
@@ -112,6 +116,9 @@ struct tl_client {
     struct list joins;      /* registry joins without a response: struct asking */
     struct acquire_backlog backlog;
     struct table holds;     /* struct hold, by token */
+    struct list fence;      /* the holds that the program has not finished with: fence.c */
+    struct ephemeral_set ephemerals, lost_ephemerals;
+    char *job_guards;       /* GUARDS_VARIABLE; NULL: it is not set */
     atomic_uint multi_locks; /* how many of them have several locks */
     bool end_wanted;        /* a callback closed or abandoned it: at the end of the turn */
     bool close_wanted;      /* closed, then */
@@ -190,18 +197,21 @@ void log_note_retry(void *client, enum method method, struct bytes params, int c
                     uint64_t delay_ms);
 void log_grant_lost(tl_client *c, const char *path, uint64_t token, int code);
 
-/* --- holds.c: the session's grants, by token. All under the lock --- */
+/* --- holds.c: the grants that were not released, by token. All under the lock --- */
 
 struct hold {
     struct table_link by_token;
+    struct list in_fence; /* of the client's `fence`; else alone */
     uint64_t token;
+    struct bytes path; /* the full path of its first node */
     unsigned count;    /* of releases that are still due: one for each re-entry */
     const struct grant_function *release;
     char *release_name;
     struct buf release_args;
     bool is_one_unit; /* the application has one tl_lock for all of its nodes */
     bool lost;
-    bool of_object; /* an election or a registration deals with its loss */
+    bool has_expired; /* with its session */
+    bool in_block;    /* see hold_mark_block() */
     bool repeats_prefix; /* a path still begins with the prefix after that was stripped */
     bool loss_returned; /* by tl_lock_held() or tl_lock_wait(), so the release need not fail */
     uint64_t deadline_ms; /* NEVER_MS: it has no time limit */
@@ -219,9 +229,19 @@ bool hold_release(tl_client *c, const msgpack_object *grant);
 void hold_forget(tl_client *c, uint64_t token);
 size_t holds_count(const tl_client *c); /* without the lost ones */
 void holds_clear(tl_client *c);
-void holds_expire(tl_client *c); /* notes their tokens in `expired_tokens` */
-void hold_forget_expired(tl_client *c, uint64_t token);
-void hold_give_to_object(tl_client *c, uint64_t token);
+void holds_expire(tl_client *c); /* only those in the fence remain */
+void holds_acknowledge(tl_client *c); /* forgets the expired ones, except those of running blocks */
+void hold_set_fence(tl_client *c, struct hold *h, bool fences); /* `h` may be NULL */
+bool hold_has_node(const struct hold *h, struct bytes path);
+
+/* --- ephemerals.c: under the lock. Paths are full paths --- */
+
+/* After a successful `create` or `multi` with these params. */
+void ephemerals_created(tl_client *c, enum method method, struct bytes params, const msgpack_object *result);
+void ephemerals_forget(tl_client *c, struct bytes path);
+void ephemerals_expire(tl_client *c);
+struct bytes ephemerals_first_lost(tl_client *c); /* empty: none */
+void ephemerals_clear(struct ephemeral_set *set);
 
 /* --- second_connection.c --- */
 uint64_t second_connection_tick(tl_client *c, epoll_data_t data); /* returns its next time */
@@ -292,7 +312,7 @@ uint64_t session_tell(tl_client *c);
 bool session_covers(tl_client *c, uint64_t token);
 /* Under the lock: begins to open a session if the client has never had one. */
 void session_require(tl_client *c);
-/* Under the lock: tl_reopen_session() without setting the thread's last failure. */
+/* Under the lock: opens a new session after an expiry. It acknowledges no loss. */
 int session_reopen(tl_client *c);
 
 /* --- failure.c --- */

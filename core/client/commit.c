@@ -30,7 +30,7 @@ void commit_check(struct client_call *call)
                   "releasing a claim would give its item back: write first, and then "
                   "mark the item as done");
         call->release = NULL;
-    } else if (h == NULL && c->zxid_expired != 0 && token <= c->zxid_expired) {
+    } else if (c->zxid_expired != 0 && token <= c->zxid_expired) {
         call_fail(call, ERR_SESSION_EXPIRED, "the session of the grant has expired");
     } else if (h == NULL || h->lost || client_now_ms() >= h->deadline_ms) {
         call_fail(call, ERR_GUARD_FAILED,

@@ -130,7 +130,6 @@ static void lead(tl_election *e, const tl_lock *term)
         return;
     }
     loop_activate(&e->loop);
-    hold_give_to_object(e->object.client, e->term.token);
     e->grant = grant_watch(e->object.client, &e->term, on_term_end, e);
     e->fn(e->ctx, &(tl_term){ .leads = true, .guard = guard, .message = "" });
 }

@@ -2,8 +2,8 @@
  * grant, and a group covers all of its guards. */
 #include "core/client/call.h"
 
-static const char GROUP[] =
-    ""; /* by its address: the guard's token points to a tl_guard_group */
+/* These are recognized by their address. The token of the first two points to their struct. */
+static const char GROUP[] = "", CONTEXT[] = "", UNGUARDED[] = "";
 
 const tl_guard *tl_guard_all(tl_guard_group *group, const tl_guard *guards, size_t count)
 {
@@ -11,12 +11,17 @@ const tl_guard *tl_guard_all(tl_guard_group *group, const tl_guard *guards, size
     return &group->guard;
 }
 
-static void put_pair(struct guard_pairs *list, struct bytes path, uint64_t token)
+const tl_guard *guard_of_context(struct guard_context *context)
 {
-    pack_array(&list->pairs, 2);
-    pack_str(&list->pairs, path);
-    pack_uint(&list->pairs, token);
-    list->count++;
+    context->guard = (tl_guard){ CONTEXT, (uintptr_t) context };
+    return &context->guard;
+}
+
+const tl_guard *tl_unguarded(void)
+{
+    static const tl_guard none = { UNGUARDED, 0 };
+
+    return &none;
 }
 
 /* A generic call returns a grant with its full path. The path of a tl_lock lacks the prefix, but
@@ -57,7 +62,7 @@ void guard_list_add_siblings(struct guard_pairs *list, tl_client *c, const tl_gu
     while (reader_left(&paths) > 0) {
         const struct bytes path = read_bytes(&paths, SIZE_MAX);
 
-        if (!bytes_equal(path, buf_bytes(&own))) put_pair(list, path, guard->token);
+        if (!bytes_equal(path, buf_bytes(&own))) guard_entries_add(&list->entries, path, guard->token);
     }
     client_unlock(c);
     buf_fini(&own);
@@ -74,9 +79,9 @@ void guard_list_add(struct guard_pairs *list, struct client_call *call,
         for (size_t i = 0; i < group->count; i++)
             guard_list_add(list, call, &group->guards[i]);
     } else if (guard->path != NULL) {
-        pack_array(&list->pairs, 2);
-        call_put_guard(call, &list->pairs, guard);
-        list->count++;
+        pack_array(&list->entries.packed, 2);
+        call_put_guard(call, &list->entries.packed, guard);
+        list->entries.count++;
         guard_list_add_siblings(list, call->client, guard);
     } else if (list->has_session) {
         call_fail(call, ERR_BAD_PARAMS, "a group of guards can have only one session");
@@ -86,30 +91,41 @@ void guard_list_add(struct guard_pairs *list, struct client_call *call,
     }
 }
 
+void guard_list_add_given(struct guard_pairs *list, struct client_call *call, const tl_guard *guard)
+{
+    call->fence = FENCE_CLIENT;
+    if (guard != NULL && guard->path == CONTEXT) {
+        const struct guard_context *context = (const struct guard_context *) (uintptr_t) guard->token;
+
+        call->context = context->lines;
+        if (context->is_own) call->fence = FENCE_CONTEXT;
+        guard = context->given;
+    }
+    if (guard == NULL) return;
+    call->fence = guard->path == UNGUARDED ? FENCE_NONE : FENCE_CONTEXT;
+    if (guard->path != UNGUARDED) guard_list_add(list, call, guard);
+}
+
 void guard_list_end(struct guard_pairs *list, struct client_call *call)
 {
-    if (list->count > 0) {
-        pack_array(call_option(call, "guard"), list->count);
-        buf_put_bytes_raw(&call->options, buf_bytes(&list->pairs));
-    }
-    buf_fini(&list->pairs);
+    call->request.options_count += guard_entries_take(&list->entries, "guard", &call->options);
+    buf_fini(&list->entries.packed);
 }
 
 void call_guard(struct client_call *call, const tl_guard *guard)
 {
     struct guard_pairs list = { 0 };
 
-    call->lacks_guard = guard == NULL;
-    if (guard == NULL) return;
-    guard_list_add(&list, call, guard);
+    guard_list_add_given(&list, call, guard);
     guard_list_end(&list, call);
 }
 
-void call_guard_blocked(struct client_call *call, const tl_guard *held)
+void call_guard_held(struct client_call *call, const tl_guard *held)
 {
     struct guard_pairs list = { 0 };
 
-    put_pair(&list, BYTES_LIT("/"), 0);
-    guard_list_add(&list, call, held);
+    guard_list_add_given(&list, call, held);
+    buf_put_bytes_raw(&call->holding.packed, buf_bytes(&list.entries.packed));
+    call->holding.count = list.entries.count;
     guard_list_end(&list, call);
 }

@@ -1,4 +1,4 @@
-/* holds.c -- remembers what the session has been granted and has not released. A tl_lock is a
+/* holds.c -- remembers what the client has been granted and has not released. A tl_lock is a
  * plain value, so this is where its deadline, its other nodes and its release function are found. */
 #include <stdlib.h>
 
@@ -45,12 +45,16 @@ struct hold *hold_add(tl_client *c, const msgpack_object *grant,
                       const struct grant_function *release, struct bytes release_name)
 {
     const uint64_t token = rpc_uint(rpc_member(grant, "token"), 0);
-    struct hold *h = mem_zalloc(sizeof *h + release_name.len + 1);
+    const struct bytes path = rpc_bytes(rpc_member(grant, "path"));
+    struct hold *h = mem_zalloc(sizeof *h + release_name.len + 1 + path.len);
 
     *h = (struct hold){
         .token = token, .count = 1, .deadline_ms = NEVER_MS, .release = release
     };
     h->release_name = memcpy(h + 1, release_name.ptr, release_name.len);
+    h->path = bytes_of(h->release_name + release_name.len + 1, path.len);
+    if (path.len > 0) memcpy(h->release_name + release_name.len + 1, path.ptr, path.len);
+    list_init(&h->in_fence);
     grant_pack(&h->release_args, grant, 0);
     h->repeats_prefix = repeats_prefix(c, rpc_member(grant, "path"));
     take_paths(c, h, grant_paths(grant));
@@ -62,6 +66,7 @@ static void hold_free(tl_client *c, struct hold *h)
 {
     if (h->paths.ptr != NULL) c->multi_locks--;
     table_remove(&c->holds, &h->by_token);
+    list_remove(&h->in_fence);
     buf_fini(&h->paths);
     buf_fini(&h->release_args);
     free(h);
@@ -134,29 +139,71 @@ void holds_clear(tl_client *c)
 void holds_expire(tl_client *c)
 {
     for (size_t i = 0; i < c->holds.size; i++) {
-        for (struct table_link *at = c->holds.chains[i]; at != NULL; at = at->next) {
-            const struct hold *h = CONTAINER_OF(at, struct hold, by_token);
+        for (struct table_link *at = c->holds.chains[i], *next; at != NULL; at = next) {
+            struct hold *h = CONTAINER_OF(at, struct hold, by_token);
 
-            if (!h->lost && !h->of_object) buf_put_u64(&c->expired_tokens, h->token);
+            next = at->next;
+            h->lost = h->has_expired = true;
+            if (list_empty(&h->in_fence)) hold_free(c, h);
         }
     }
 }
 
-void hold_forget_expired(tl_client *c, uint64_t token)
+void holds_acknowledge(tl_client *c)
 {
-    struct buf *tokens = &c->expired_tokens;
+    LIST_EACH_SAFE(at, after, &c->fence)
+    {
+        struct hold *h = CONTAINER_OF(at, struct hold, in_fence);
 
-    for (size_t at = 0; at < tokens->len; at += sizeof token) {
-        if (get_u64(tokens->ptr + at) != token) continue;
-        tokens->len -= sizeof token;
-        memmove(tokens->ptr + at, tokens->ptr + tokens->len, sizeof token);
-        return;
+        if (h->has_expired && !h->in_block) hold_free(c, h);
     }
 }
 
-void hold_give_to_object(tl_client *c, uint64_t token)
+void hold_set_fence(tl_client *c, struct hold *h, bool fences)
 {
-    struct hold *h = hold_find(c, token);
+    if (h == NULL) return;
+    list_remove(&h->in_fence);
+    if (fences) list_push(&c->fence, &h->in_fence);
+}
 
-    if (h != NULL) h->of_object = true;
+bool hold_has_node(const struct hold *h, struct bytes path)
+{
+    for (struct reader r = reader_of(buf_bytes(&h->paths)); reader_left(&r) > 0;) {
+        if (bytes_equal(read_bytes(&r, SIZE_MAX), path)) return true;
+    }
+    return h->paths.len == 0 && bytes_equal(h->path, path);
+}
+
+/* --- binding.h --- */
+
+/* Takes the client's lock. */
+static struct hold *lock_and_find(tl_client *c, uint64_t token)
+{
+    client_lock(c);
+    return c->inherited ? NULL : hold_find(c, token);
+}
+
+enum hold_state hold_state(tl_client *c, uint64_t token)
+{
+    const struct hold *h = lock_and_find(c, token);
+    const enum hold_state state = h == NULL ? HOLD_RELEASED : list_empty(&h->in_fence) ? HOLD_ENDED : HOLD_FENCES;
+
+    client_unlock(c);
+    return state;
+}
+
+void hold_mark_block(tl_client *c, uint64_t token)
+{
+    struct hold *h = lock_and_find(c, token);
+
+    if (h != NULL) h->in_block = true;
+    client_unlock(c);
+}
+
+void hold_release_expired(tl_client *c, uint64_t token)
+{
+    struct hold *h = lock_and_find(c, token);
+
+    if (h != NULL && --h->count == 0) hold_free(c, h);
+    client_unlock(c);
 }

@@ -73,10 +73,7 @@ static void end_term(struct leader_loop *l, const tl_lock *term, bool was_short)
     client_lock(c);
     const bool must_resign = !c->inherited && !c->ending && session_covers(c, term->token);
 
-    if (!must_resign && !c->inherited) {
-        hold_forget(c, term->token);
-        hold_forget_expired(c, term->token);
-    }
+    if (!must_resign && !c->inherited) hold_forget(c, term->token);
     l->short_terms = was_short ? l->short_terms + 1 : 0;
     if (was_short) l->pause_ms = backoff_ms(c, l->short_terms, SHORT_TERM_MS);
     client_unlock(c);
@@ -92,6 +89,7 @@ static bool serve_term(struct leader_loop *l, const tl_lock *term)
     bool again = true, was_short = false;
 
     set_in_task(l, true);
+    hold_mark_block(l->client, term->token);
     if (tl_lock_watch(l->client, term, NULL, NULL, &watcher) == 0) {
         lock_watcher_of_loop(watcher, l->interrupts);
         again = l->task(l->ctx, term, watcher);
@@ -118,6 +116,7 @@ static int campaign(struct leader_loop *l, const char *value, tl_lock *term)
         return client_fail(ERR_CANCELLED, NULL);
     }
     call_campaign(&call, l->client, l->loop.path, value, 0);
+    call.fence = FENCE_NONE;
     call.interrupts = l->interrupts;
     return call_wait(&call, &(struct call_out){ .lock = term });
 }

@@ -28,6 +28,7 @@ static void pack_create(struct client_call *call, const tl_op *op)
     if (creation_flags_unknown(op->flags) != 0) {
         call_fail(call, ERR_BAD_OPTION, "an operation in the transaction has an unknown flag");
     }
+    call->creates_ephemeral |= (op->flags & TL_EPHEMERAL) != 0;
     pack_bin(b, data_of(op->data, op->len));
     pack_map(b, creation_count(&how));
     creation_pack(b, &how);
@@ -106,16 +107,17 @@ static void guard_siblings(struct client_call *call, const tl_op *ops, size_t co
     struct guard_pairs list = { 0 };
     const tl_lock *last = call->release;
 
+    guard_list_add_given(&list, call, call->guard);
     if (last != NULL) guard_list_add(&list, call, &(tl_guard){ last->path, last->token });
     for (size_t i = 0; i < count; i++) {
-        const uint32_t before = list.count;
-        const size_t len = list.pairs.len;
+        const uint32_t before = list.entries.count;
+        const size_t len = list.entries.packed.len;
 
         if (ops[i].kind != TL_OP_GUARD) continue;
         guard_list_add_siblings(&list, call->client, &(tl_guard){ ops[i].path, ops[i].token });
-        if (list.count == before || !is_covered(ops, count, i, list.count - before)) continue;
-        list.count = before;
-        list.pairs.len = len;
+        if (list.entries.count == before || !is_covered(ops, count, i, list.entries.count - before)) continue;
+        list.entries.count = before;
+        list.entries.packed.len = len;
     }
     guard_list_end(&list, call);
 }
@@ -131,12 +133,14 @@ static void build_multi(struct client_call *call, tl_client *c, const tl_op *ops
         return;
     }
     pack_array(call_arg(call), (uint32_t) count);
-    call->lacks_guard = call->release == NULL;
+    bool has_guard = call->release != NULL;
+
     for (size_t i = 0; i < count; i++) {
         pack_op(call, &ops[i]);
-        if (ops[i].kind == TL_OP_GUARD || ops[i].kind == TL_OP_ALIVE) call->lacks_guard = false;
+        has_guard |= ops[i].kind == TL_OP_GUARD || ops[i].kind == TL_OP_ALIVE;
     }
     guard_siblings(call, ops, count);
+    if (has_guard && call->fence == FENCE_CLIENT) call->fence = FENCE_CONTEXT;
 }
 
 int tl_multi(tl_client *c, const tl_op *ops, size_t count, char **paths, uint64_t *zxid,
@@ -353,5 +357,6 @@ int tl_quota_set(tl_client *c, const char *path, uint64_t nodes, uint64_t bytes)
     call_path(&call, path);
     pack_uint(call_option(&call, "nodes"), nodes);
     pack_uint(call_option(&call, "bytes"), bytes);
+    call_guard(&call, NULL);
     return call_wait(&call, &(struct call_out){ 0 });
 }

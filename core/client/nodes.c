@@ -31,6 +31,7 @@ static void build_create(struct client_call *call, tl_client *c, const char *pat
         call_fail(call, ERR_BAD_OPTION,
                   "the only valid flags are TL_EPHEMERAL, TL_SEQUENTIAL, TL_PARENTS and TL_CONTAINER");
     }
+    call->creates_ephemeral = (how->flags & TL_EPHEMERAL) != 0;
     create_path(call, path, how->flags);
     pack_bin(call_arg(call), data);
     creation_pack(&call->options, how);

@@ -57,8 +57,8 @@ static const char *useless(const tl_call_options *o, unsigned uses)
     if ((uses & USES_PAGES) == 0 && o->all_pages) {
         return "the option `all_pages` applies only to queries";
     }
-    if ((uses & USES_RELEASE) == 0 && o->release != NULL) {
-        return "the option `release` applies only to transactions";
+    if ((uses & USES_RELEASE) == 0 && (o->release != NULL || o->guard != NULL)) {
+        return "the options `release` and `guard` apply only to transactions";
     }
     return (uses & USES_DEPTH) == 0 && o->depth != 0
                ? "the option `depth` applies only to reading a subtree"
@@ -76,11 +76,12 @@ void call_options(struct client_call *call, const tl_call_options *options, unsi
         return;
     }
     const size_t size =
-        options->size < sizeof known ? CALL_OPTIONS_BYTES_MIN : sizeof known;
+        options->size < sizeof known ? options->size / sizeof(void *) * sizeof(void *) : sizeof known;
 
     memcpy(&known, options, size);
     why = useless(&known, uses);
     if ((uses & USES_RELEASE) != 0) call->release = known.release;
+    call->guard = known.guard;
     if (!is_zero((const char *) options + size, (const char *) options + options->size) ||
         !is_zero((const char *) options->reserved,
                  (const char *) &options->without_session)) {

@@ -109,12 +109,7 @@ static int request_plan(const struct put_directory *d, bool verifies, void **pla
     pack_array(files, d->count);
     buf_put_bytes_raw(files, buf_bytes(&d->files));
     pack_bool(call_option(&call, "verify"), verifies);
-    const int code =
-        call_wait(&call, &(struct call_out){ .value = plan, .value_len = len });
-
-    if (code != ERR_UNKNOWN_METHOD) return code;
-    return client_fail(code, "storing recipes needs servers of release 0.5.0 or later: "
-                             "upgrade the servers, or use `tidelock recipe put`");
+    return call_wait(&call, &(struct call_out){ .value = plan, .value_len = len });
 }
 
 /* Returns the first plan in which no migration is running. The caller frees it. */
@@ -144,6 +139,7 @@ static int send_ops(tl_client *c, const msgpack_object *ops, size_t *changed)
     if (*changed == 0) return 0;
     call_begin(&call, c, METHOD_MULTI);
     pack_object(call_arg(&call), ops);
+    call_guard(&call, NULL);
     return call_wait(&call, &(struct call_out){ 0 });
 }
 

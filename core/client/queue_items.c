@@ -182,6 +182,7 @@ int tl_queue_requeue(tl_client *c, const char *path, const char *id)
 
     call_recipe(&call, c, METHOD_CALL, "queue.requeue", path, id != NULL);
     put_text(&call, "id", id);
+    call_guard(&call, NULL);
     return wait_for_flags(&call, "requeued",
                           "the queue has no dead letter (failed item) with this ID", NULL,
                           NULL);
@@ -193,6 +194,7 @@ int tl_queue_remove(tl_client *c, const char *path, const char *id)
 
     call_recipe(&call, c, METHOD_CALL, "queue.remove", path, id != NULL);
     put_text(&call, "id", id);
+    call_guard(&call, NULL);
     return wait_for_flags(&call, "removed", "the queue has no item with this ID", NULL,
                           NULL);
 }

@@ -206,9 +206,7 @@ static void build_acquire(struct client_call *call, tl_client *c, const char *fu
     if (o->release != NULL) call->grant.release = function_of(o->release, &DECLARED_RELEASE);
     call_options(call, &(tl_call_options){ .size = sizeof(tl_call_options), .timeout_ms = o->timeout_ms }, 0);
     call_wait_limit(call, o->wait_ms);
-    if (o->held == NULL) return;
-    if (o->timeout_ms == 0 && scope_current() == NULL) call_guard_blocked(call, o->held);
-    else call_guard(call, o->held);
+    call_guard_held(call, o->held);
 }
 
 int tl_acquire(tl_client *c, const char *function, const void *args, size_t args_len,

@@ -94,6 +94,7 @@ int tl_registry_heartbeat(tl_client *c, const tl_lock *membership)
     call_recipe(&call, c, METHOD_CALL, "registry.heartbeat", membership->path, 1);
     pack_uint(call_member(&call, "token"), membership->token);
     call_guard(&call, &(tl_guard){ membership->path, membership->token });
+    call.fence = FENCE_NONE;
     return call_wait(&call, &(struct call_out){ 0 });
 }
 

@@ -65,7 +65,7 @@ uint64_t grant_release_async(tl_client *c, const struct grant_function *f,
     return call_ask(&call, done, ctx);
 }
 
-/* Without a hold, the grant has expired or was released before, so nothing is sent. */
+/* Without a hold, the grant was released before, so nothing is sent. */
 void call_release(struct client_call *call, tl_client *c, const tl_lock *grant)
 {
     client_lock(c);

@@ -40,8 +40,8 @@ static void end_grants(tl_client *c)
     c->zxid_expired = c->zxid_newest;
     backlog_stop(c, ERR_SESSION_EXPIRED);
     turn_wake(c);
-    if (c->reopens && c->awaits_releases) holds_expire(c);
-    holds_clear(c);
+    holds_expire(c);
+    ephemerals_expire(c);
     objects_session_over(c);
 }
 
@@ -172,11 +172,18 @@ int session_reopen(tl_client *c)
     return 0;
 }
 
-int tl_reopen_session(tl_client *c)
+int session_reopen_acknowledging(tl_client *c, enum acknowledged what)
 {
     client_lock(c);
     const int code = session_reopen(c);
-    buf_clear(&c->expired_tokens);
+
+    if (code == 0 && what != ACKNOWLEDGE_NOTHING) ephemerals_clear(&c->lost_ephemerals);
+    if (code == 0 && what == ACKNOWLEDGE_NODES_AND_GRANTS) holds_acknowledge(c);
     client_unlock(c);
     return code == 0 ? 0 : client_fail(code, NULL);
+}
+
+int tl_reopen_session(tl_client *c)
+{
+    return session_reopen_acknowledging(c, ACKNOWLEDGE_NODES_AND_GRANTS);
 }

@@ -195,7 +195,7 @@ typedef struct tl_options {
     const char *tls;                      /* see below; NULL: $TIDELOCK_TLS; "": none */
     const char *name;                     /* for `tidelock top`; NULL: program@host:pid */
     const char *access;                   /* see below; NULL: $TIDELOCK_ACCESS; "": none */
-    uint64_t reopen_session;              /* 1: an expired grant stops no write: tl_reopen_session() */
+    uint64_t reopen_session;              /* no effect: that is the default */
     uint64_t ignore_distance;             /* 1: never move to a much nearer server */
     tl_log_fn on_log;                     /* a callback like any other; NULL: no logging */
     void *log_ctx;
@@ -264,8 +264,8 @@ void tl_end_session(tl_client *c);
  * the new session. The old session's grants stay lost, and its writes are never resent.
  * TL_CLOSED: the application has ended the session.
  *
- * By default the client opens a new session itself. But a write without a guard then fails with
- * TL_SESSION_EXPIRED until you have released the old session's grants, or called this function. */
+ * By default the client opens a new session itself. This function also acknowledges the loss of the
+ * old session's grants and ephemeral nodes, which then no longer fence the client (see tl_guard). */
 int tl_reopen_session(tl_client *c);
 
 /* Every call that waits in another function of this client, on whatever thread, ends with
@@ -369,11 +369,20 @@ typedef struct tl_stat {
     unsigned : 32;                                                                         \
     unsigned : 32;
 
+/* A write with a guard is applied only while that grant is held. A write whose guard is NULL depends on
+ * all grants of the client: once one of them is lost, it fails with TL_GUARD_FAILED until you release
+ * that grant. After a session has expired, it fails with TL_SESSION_EXPIRED until you have released
+ * the session's grants and created its ephemeral nodes again. Under `tidelock lock`, each write also
+ * depends on the command's locks. */
 typedef struct tl_guard {
     const char *path; /* of the grant: "<lock>/holder"; NULL: token is a session, of anybody,
                        * and the write happens only while it lives */
     uint64_t token;
 } tl_guard;
+
+/* The guard of a write that must happen after any loss. */
+const tl_guard *tl_unguarded(void);
+#define TL_UNGUARDED (tl_unguarded())
 
 /* The guard of any lock from tl_lock_acquire_all() covers all of its locks. To combine other
  * guards, pass the result of tl_guard_all(), which borrows `group` and `guards`. */
@@ -543,8 +552,8 @@ typedef struct tl_acquire_options {
     uint32_t timeout_ms; /* as in tl_call_options */
     unsigned flags;      /* TL_TRY, TL_NESTED */
     const char *release; /* "recipe.function"; NULL: the one that the recipe declares */
-    /* Grants that nobody releases before this call returns, or NULL. They guard the call. If it has no
-     * time limit and waits in a cycle of such calls, it may fail with TL_DEADLOCK. */
+    /* Grants that nobody releases before this call returns, or NULL. They guard the call. If it waits
+     * in a cycle of such calls, and none has a time limit, it may fail with TL_DEADLOCK. */
     const tl_guard *held;
 } tl_acquire_options;
 
@@ -904,6 +913,7 @@ typedef struct tl_call_options {
      * grant lost (TL_GUARD_FAILED). If the servers reject the release, the call still returns the
      * transaction's result, but `failed` is TL_STILL_HELD: call tl_release(). */
     const tl_lock *release;
+    const tl_guard *guard; /* of tl_multi_as(), as of any other write */
 } tl_call_options;
 #define TL_NO_DELAY UINT32_MAX
 #define TL_STILL_HELD (-2)

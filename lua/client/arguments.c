@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "core/base/limits.h"
+#include "core/client/binding.h"
 #include "lua/client/module.h"
 
 static _Noreturn void refuse(lua_State *L, int arg, const char *name, const char *must,
@@ -171,9 +172,9 @@ static int guards_count(lua_State *L, int list)
     return count > MULTI_OPS_MAX ? (int) MULTI_OPS_MAX + 1 : (int) count;
 }
 
-const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
+/* Reads the guard or the array on top of the stack. */
+static const tl_guard *read_guards(lua_State *L, int arg, tl_guard *guard)
 {
-    if (!option_push(L, arg, "guard")) return NULL;
     const int list = lua_gettop(L), count = guards_count(L, list);
 
     if (count == 0) {
@@ -190,6 +191,23 @@ const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
         read_guard(L, arg, &guards[i]);
     }
     return tl_guard_all(group, guards, (size_t) count);
+}
+
+const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
+{
+    if (!option_push(L, arg, "guard")) return NULL;
+    const int at = lua_gettop(L);
+
+    if (!lua_istable(L, at)) return read_guards(L, arg, guard);
+    if (option_flag(L, at, "__unguarded")) return TL_UNGUARDED;
+    const char *lines = option_text(L, at, "__lines");
+
+    if (lines == NULL) return read_guards(L, arg, guard);
+    struct guard_context *context = lua_newuserdatauv(L, sizeof *context, 0);
+
+    *context = (struct guard_context){ .lines = lines, .is_own = option_flag(L, at, "is_own") };
+    if (option_push(L, at, "given")) context->given = read_guards(L, arg, guard);
+    return guard_of_context(context);
 }
 
 static int call_filtered(lua_State *L)

@@ -1,11 +1,14 @@
 /* Connecting, recipes and the session. The calls on nodes are in nodes.c; locks, elections and
  * configuration stand on all of these in tidelock.lua. */
+#include <inttypes.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/list.h"
+#include "core/client/binding.h"
 #include "lua/client/module.h"
 
 #define CLIENT "tidelock.client"
@@ -18,7 +21,6 @@ struct client {
     struct answers *answers; /* of one in an event loop; NULL: it is in none */
     struct lua_log *log;     /* NULL: it has no option `log` */
     pid_t thread;            /* that opened it */
-    bool awaits_releases;    /* the option `reopen_session` is absent: see guards.lua */
 };
 
 /* Of all Lua states. */
@@ -271,7 +273,14 @@ static int client_reopen_session(lua_State *L)
 {
     tl_client *tl = client_open(L, 1);
 
-    return push_done(L, tl == NULL ? TL_CLOSED : tl_reopen_session(tl));
+    return push_done(L, tl == NULL ? TL_CLOSED : session_reopen_acknowledging(tl, ACKNOWLEDGE_NODES));
+}
+
+static int client_reopen_for_loop(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    return push_done(L, tl == NULL ? TL_CLOSED : session_reopen_acknowledging(tl, ACKNOWLEDGE_NOTHING));
 }
 
 static int client_sleep(lua_State *L)
@@ -325,12 +334,40 @@ static int client_drain(lua_State *L)
     return 0;
 }
 
-static int client_awaits_releases(lua_State *L)
+static int client_cluster(lua_State *L)
 {
-    const struct client *c = luaL_checkudata(L, 1, CLIENT);
+    tl_client *tl = client_open(L, 1);
+    char text[17];
 
-    lua_pushboolean(L, c->awaits_releases);
+    snprintf(text, sizeof text, "%" PRIx64, tl == NULL ? 0 : client_cluster_id(tl));
+    lua_pushstring(L, text);
     return 1;
+}
+
+/* These three take a client and a token. This one returns nil for a grant that was released. */
+static int client_hold_state(lua_State *L)
+{
+    static const char *const names[] = { [HOLD_ENDED] = "ended", [HOLD_FENCES] = "fences" };
+    tl_client *tl = client_open(L, 1);
+
+    lua_pushstring(L, tl == NULL ? NULL : names[hold_state(tl, (uint64_t) luaL_checkinteger(L, 2))]);
+    return 1;
+}
+
+static int client_mark_block(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    if (tl != NULL) hold_mark_block(tl, (uint64_t) luaL_checkinteger(L, 2));
+    return 0;
+}
+
+static int client_release_expired(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    if (tl != NULL) hold_release_expired(tl, (uint64_t) luaL_checkinteger(L, 2));
+    return 0;
 }
 
 /* (client, event), for the events of the Lua half. */
@@ -408,7 +445,6 @@ static tl_options connect_options(lua_State *L)
     o.no_reopen = lua_getfield(L, 1, "reopen_session") != LUA_TNIL &&
                   !option_flag(L, 1, "reopen_session");
     lua_pop(L, 1);
-    o.reopen_session = !o.no_reopen; /* guards.lua keeps track of expired grants */
     o.ignore_distance = option_flag(L, 1, "ignore_distance");
     o.session_file = option_text(L, 1, "session_file");
     o.cluster = option_text(L, 1, "cluster");
@@ -435,8 +471,6 @@ static struct client *client_push(lua_State *L, tl_options *o)
 
     *c = (struct client){ .thread = gettid() };
     list_init(&c->open);
-    c->awaits_releases = lua_getfield(L, 1, "reopen_session") == LUA_TNIL;
-    lua_pop(L, 1);
     luaL_setmetatable(L, CLIENT);
     if (lua_getfield(L, 1, "log") != LUA_TNIL) {
         luaL_argcheck(L, lua_isfunction(L, -1), 1, "the option `log` must be a function");
@@ -505,7 +539,9 @@ void client_setup(lua_State *L, int module, int shared, int native)
         { "health", client_health },         { "drain", client_drain }, { "log", client_log },
         { "is_held", watch_is_held },        { "end_session", client_end_session },
         { "abandon", client_abandon },       { "filter_options", options_filter },
-        { "awaits_releases", client_awaits_releases },
+        { "cluster_id", client_cluster },    { "reopen_session", client_reopen_for_loop },
+        { "hold_state", client_hold_state }, { "mark_block", client_mark_block },
+        { "release_expired", client_release_expired },
         { NULL, NULL },
     };
     static const luaL_Reg methods[] = {

@@ -43,6 +43,7 @@ local function commit(c, ops, options)
   local grant <const> = options.release
   local wrong <const> = check_grant(c, grant)
   if wrong then return nil, wrong end
+  grants.states[grant].committed = true
   local request <const> = { path = grant.path, token = grant.token, sent = false, rejected = false }
   local ran <const>, results <const>, more <const> = pcall(send, c, ops, options, request)
   grants.states[grant].releasing = false

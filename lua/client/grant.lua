@@ -9,9 +9,11 @@ shared.client.request_grant = nil
 -- By grant:
 --   watch      has no events, and its next() fails once the grant has ended
 --   loss       why the grant was lost; `seen`: the application has been given that error
---   session    its ID
+--   lines      its nodes, as in core/client/protocol/guard_lines.h
+--   replaces   the lost grants of other clients that its coroutine had when it was acquired
 --   release    the name of the function that releases it
 --   releasing, released
+--   committed  its last transaction was sent, and it guards its coroutine until release()
 --   rejected   the servers have rejected the release of a commit, so release() sends it again
 --   in_block   use(), a leader loop or a worker loop is running a function under it
 --   scope      of the leader loop that runs this term; `in_loop`: there is such a loop
@@ -48,7 +50,11 @@ local function end_of(grant)
   if err.code == "no_node" then return lose(grant, err.code, "its node was deleted, or its time limit has passed") end
   if err.code ~= "timeout" and err.code ~= "closed" then return lose(grant, err.code, err.message) end
   if is_closing(grant.client) then return lose(grant, "closed", "the client was closed") end
-  if err.code == "closed" then return failure("closed", grant.path .. " was released") end -- by client:call
+  if err.code == "closed" then
+    local is_deleted <const> = session ~= "over" and native.hold_state(grant.client.raw or grant.client, grant.token)
+    if is_deleted then return lose(grant, "no_node", "this client has deleted its node") end
+    return failure("closed", grant.path .. " was released") -- by client:call
+  end
   if session == "over" then return lose(grant, "session_expired", "the session has expired") end
   if state.rejected then return failure("closed", grant.path .. " was released") end
   if not is_held then return lose(grant, "no_node", "its time limit has passed") end
@@ -113,6 +119,14 @@ local function forget(grant)
   return report(grant, states[grant].loss)
 end
 
+-- Lifts the fence of a grant that has ended with its session, and returns the loss.
+local function release_expired(grant)
+  local state <const> = states[grant]
+  if not state.acknowledged then native.release_expired(grant.client.raw or grant.client, grant.token) end
+  state.acknowledged = true
+  return state.loss
+end
+
 -- After these errors of a release function, the C half deletes the grant's nodes.
 local FAULTS_OF_RECIPE <const> = { refused = true, script_failed = true, no_recipe = true, no_function = true,
                                    over_budget = true, resting = true }
@@ -123,7 +137,7 @@ local FAULTS_OF_RECIPE <const> = { refused = true, script_failed = true, no_reci
 local function give_back(grant, name, extra, options)
   local state <const>, ended <const> = states[grant], end_of(grant)
   -- A release in a later session would skip the lock delay that follows the expiry.
-  if ended and ended.code == "session_expired" then return nil, ended end
+  if ended and ended.code == "session_expired" then return nil, release_expired(grant) end
   local args <const> = args_of(grant)
   for key, value in pairs(extra or {}) do args[key] = value end
   state.releasing = true
@@ -207,6 +221,7 @@ local function run_block(grant, fn)
     return ...
   end
   state.in_block = coroutine.running() or true
+  native.mark_block(grant.client.raw or grant.client, grant.token)
   if grant.client.raw and _VERSION == "Lua 5.1" and not rawget(_G, "jit") then return leave(true, fn(grant)) end
   return leave(pcall(fn, grant))
 end
@@ -259,10 +274,20 @@ local function grant_of_result(c, class, result)
     grant.paths = grant.paths or {}
     grant.paths[i] = below_prefix(c, path)
   end
+  grant.guarded = shared.view_of(grant, c, "client")
   for name, value in pairs(class.release_name and result or {}) do
     if grant[name] == nil and class[name] == nil then grant[name] = value end
   end
   return grant
+end
+
+local function lines_of(c, result)
+  local lines <const>, cluster <const> = {}, native.cluster_id(c.raw or c)
+  local token <const> = (math.tointeger and "%d" or "%.0f"):format(result.token)
+  for i, path in ipairs(type(result.paths) == "table" and result.paths[1] and result.paths or { result.path }) do
+    lines[i] = cluster .. " " .. token .. " " .. path
+  end
+  return table.concat(lines, "\n")
 end
 
 -- The one path of all acquisitions. It returns a grant, or false, err: unlike nil, false is no valid guard.
@@ -271,22 +296,24 @@ local function request_grant(c, class, name, args, given)
   local release_name <const> = given.release or class.release_name
   local result <const>, err <const> = (c.raw and c.request_grant or request)(c, name, args, {
     wait_ms = given.wait_ms, try = given.try, timeout_ms = given.timeout_ms, scope = given.scope,
-    release = release_name, nested = guards.is_guarded(c),
-    guard = not (given.wait_ms or given.try or given.timeout_ms or given.scope) and guards.of_blocks(c) or nil })
+    release = release_name, nested = guards.is_guarded(c), guard = given.guard or guards.context(c) })
   if not result then return false, err end
   local grant <const> = grant_of_result(c, class, result)
   local watch <const> = native.watch_lock(c.raw or c, grant.path, grant.token)
-  states[grant] = { watch = c.raw and shared.wrap_watch(c, watch) or watch, session = select(3, c:session()),
+  states[grant] = { watch = c.raw and shared.wrap_watch(c, watch) or watch, lines = lines_of(c, result),
                     release = release_name or result.release_with }
   local ended <const> = end_of(grant)
-  if ended and (ended.code == "session_expired" or ended.code == "closed") then return false, ended end
+  if ended and ended.code == "session_expired" then return false, release_expired(grant) end
+  if ended and ended.code == "closed" then return false, ended end
   guards.add(grant)
   return setmetatable(grant, class)
 end
 
--- An acquisition sends no guard, but code that has lost a grant gets no further one.
+-- An acquisition names its coroutine's grants, for deadlock detection. Code that has lost one gets no other.
 local function acquire(c, class, name, args, given)
-  local held <const>, err <const> = guards.check(c)
+  if given.guard == tidelock.UNGUARDED then return request_grant(c, class, name, args, given) end
+  if given.guard then return false, failure("bad_params", "an acquisition's only guard is tidelock.UNGUARDED") end
+  local held <const>, err <const> = guards.check(c, true)
   if not held then return false, err end
   return request_grant(c, class, name, args, given)
 end
@@ -302,7 +329,7 @@ local function return_unreceived(c, release_name, result)
 end
 
 local ACQUIRE <const> = shared.accepts { wait_ms = "integer", try = "boolean", timeout_ms = "integer",
-                                         release = "string" }
+                                         release = "string", guard = "table" }
 
 --- Call a recipe function that declares a grant.
 -- @param name, args       as in call

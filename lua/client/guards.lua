@@ -1,16 +1,16 @@
--- guards.lua -- implicit guards. A grant guards the writes of the coroutine that acquired it, until
--- that coroutine releases it. The same record tells close() whose work is still running.
+-- guards.lua -- implicit guards. A grant guards the writes of the coroutine that acquired it, until it
+-- is released. The C library fences the writes of all other coroutines. The same record tells
+-- close() whose work is still running.
 
 local tidelock <const>, shared <const> = ...
 local client <const>, native <const>, failure <const> = shared.client, shared.native, shared.failure
 
 local MAIN <const>, WEAK_KEYS <const> = {}, { __mode = "k" } -- Lua 5.1 has no value for the main coroutine
-local guards <const> = {}
+local NONE <const>, guards <const> = {}, {}
 shared.guards = guards
 
 -- All by the C half's client.
 local holders <const> = setmetatable({}, WEAK_KEYS) -- an array of grants for each coroutine
-local unreleased <const> = setmetatable({}, WEAK_KEYS) -- a set of grants for each session ID
 local lingering <const> = setmetatable({}, WEAK_KEYS) -- closed, but for its session: {finish}
 
 local function raw_of(c)
@@ -22,7 +22,7 @@ local function this_coroutine()
 end
 
 local function own_grants(raw)
-  return holders[raw] and holders[raw][this_coroutine()]
+  return holders[raw] and holders[raw][this_coroutine()] or NONE
 end
 
 local function remove(list, grant)
@@ -33,39 +33,43 @@ end
 
 -- --- which grants guard a coroutine ---
 
+-- Whether a grant that has ended still stops this coroutine. A release by any coroutine ends the guard,
+-- except in a running block. After a loss, only the coroutine's own release does, or a new acquisition
+-- once the client has finished with the grant.
+local function stops(grant, is_acquiring)
+  local state <const> = shared.grant.states[grant]
+  if not state.loss then
+    return state.committed or state.in_block == (coroutine.running() or true) and shared.grant.is_ending(grant)
+  end
+  return not is_acquiring or state.in_block or native.hold_state(raw_of(grant.client), grant.token) == "fences"
+end
+
+-- Calls fn(grant, state) for this coroutine's grants of other clients. Closing a client releases them.
+local function each_foreign(raw, fn)
+  for other in pairs(holders) do
+    for _, grant in ipairs(other ~= raw and own_grants(other) or NONE) do
+      local ended <const>, state <const> = shared.grant.end_of(grant), shared.grant.states[grant]
+      local cause <const> = state.loss and state.loss.code
+      local is_given_up <const> = cause == "forked" or cause == "closed" and not state.in_block
+      if not ended or not is_given_up and stops(grant) then fn(grant, state) end
+    end
+  end
+end
+
+-- For its own client, a new grant replaces the lost grants of other clients.
 function guards.add(grant)
-  local raw <const>, this <const> = raw_of(grant.client), this_coroutine()
+  local raw <const>, this <const>, state <const> = raw_of(grant.client), this_coroutine(), shared.grant.states[grant]
+  each_foreign(raw, function(foreign, its_state)
+    state.replaces = state.replaces or {}
+    state.replaces[foreign] = its_state.loss
+  end)
   holders[raw] = holders[raw] or setmetatable({}, WEAK_KEYS)
   holders[raw][this] = holders[raw][this] or {}
   table.insert(holders[raw][this], grant)
-  if not native.awaits_releases(raw) then return end
-  local session <const>, by_session <const> = shared.grant.states[grant].session, unreleased[raw] or {}
-  unreleased[raw], by_session[session] = by_session, by_session[session] or {}
-  by_session[session][grant] = true
-end
-
-local function note_release(grant)
-  local session <const>, by_session <const> = shared.grant.states[grant].session, unreleased[raw_of(grant.client)]
-  if not by_session or not by_session[session] then return end
-  by_session[session][grant] = nil
-  if next(by_session[session]) == nil then by_session[session] = nil end
 end
 
 function guards.is_guarded(c)
-  local list <const> = own_grants(raw_of(c))
-  return list ~= nil and list[1] ~= nil
-end
-
--- The grants of the coroutine's own blocks, which stay held while it waits; or nil.
-function guards.of_blocks(c)
-  local found
-  for _, grant in ipairs(own_grants(raw_of(c)) or {}) do
-    if shared.grant.states[grant].in_block == (coroutine.running() or true) then
-      found = found or {}
-      found[#found + 1] = { path = grant.path, token = grant.token }
-    end
-  end
-  return found
+  return own_grants(raw_of(c))[1] ~= nil
 end
 
 function guards.take_over(grant)
@@ -76,58 +80,36 @@ end
 -- A block that has lost its grant stays fenced until it ends.
 function guards.lift(grant)
   local state <const> = shared.grant.states[grant]
-  if not (state.in_block and state.loss) then remove(own_grants(raw_of(grant.client)) or {}, grant) end
-  note_release(grant)
+  state.committed = nil
+  if not (state.in_block and state.loss) then remove(own_grants(raw_of(grant.client)), grant) end
   guards.finish_close(grant.client)
 end
 
 -- A coroutine that runs `fn` under the caller's grants.
 function guards.create_coroutine(c, fn)
   local created <const>, inherited <const> = coroutine.create(fn), {}
-  for i, grant in ipairs(own_grants(raw_of(c)) or {}) do inherited[i] = grant end
+  for i, grant in ipairs(own_grants(raw_of(c))) do inherited[i] = grant end
   if inherited[1] then holders[raw_of(c)][created] = inherited end
   return created
 end
 
--- Returns true; or nil, err if a grant of this coroutine has ended. One that the client itself has
--- ended with a generic call or a deletion stops guarding.
-function guards.check(c)
+function guards.refusal(grant, message)
+  local loss <const> = shared.grant.states[grant].loss
+  return loss and (loss.code == "closed" or loss.code == "forked") and loss or failure("guard_failed", message)
+end
+
+-- Returns true; or nil, err if a grant of this coroutine and client has ended.
+function guards.check(c, is_acquiring)
   local list <const> = own_grants(raw_of(c))
-  for i = list and #list or 0, 1, -1 do
-    local grant <const> = list[i]
-    local ended <const>, state <const> = shared.grant.end_of(grant), shared.grant.states[grant]
-    if ended and state.loss and (state.loss.code == "closed" or state.loss.code == "forked") then
-      return nil, state.loss
-    elseif ended and (state.loss or state.rejected or shared.grant.is_ending(grant)) then
-      return nil, failure("guard_failed", ended.message .. "; it guards this coroutine until the coroutine " ..
-                          "releases it. To write without it, pass guard = tidelock.UNGUARDED")
-    elseif ended then
-      table.remove(list, i)
-      note_release(grant)
+  for i = #list, 1, -1 do
+    local ended <const> = shared.grant.end_of(list[i])
+    if ended and stops(list[i], is_acquiring) then
+      return nil, guards.refusal(list[i], ended.message .. "; it guards this coroutine until the coroutine " ..
+                                 "releases it. To write without it, pass guard = tidelock.UNGUARDED")
     end
+    if ended then table.remove(list, i) end
   end
   return true
-end
-
--- Outside a block, any coroutine may rely on a grant, and a new session must not hide its loss.
-local function find_expired(raw)
-  if not unreleased[raw] or next(unreleased[raw]) == nil then return nil end
-  local _, _, current <const> = raw:session()
-  for session, grants in pairs(unreleased[raw]) do
-    if session ~= current then
-      for grant in pairs(grants) do
-        local ended <const> = not shared.grant.states[grant].in_block and shared.grant.end_of(grant)
-        if ended and ended.code == "session_expired" then return grant end
-      end
-    end
-  end
-end
-
-local function check_unguarded(raw, options)
-  local grant <const> = find_expired(raw)
-  if not grant then return options end
-  return nil, failure("session_expired", ("the lock or other grant %s was lost with its session, and this write " ..
-                      "has no guard: release that grant first, or pass guard = tidelock.UNGUARDED"):format(grant.path))
 end
 
 -- --- the option `guard` ---
@@ -136,7 +118,7 @@ local EXACTLY <const> = {}
 
 -- As the option `guard`, the result stands for `guard` without the implicit ones.
 function guards.exactly(guard)
-  return setmetatable({ guard = guard }, EXACTLY)
+  return setmetatable({ guard = guard, __unguarded = guard == nil }, EXACTLY)
 end
 
 tidelock.UNGUARDED = guards.exactly(nil)
@@ -155,23 +137,18 @@ local function with_guard(options, guard)
   return copy
 end
 
--- An invalid guard stays in the result, where the C half rejects it.
-local function merge(explicit, grants)
-  local all, count = {}, 0
-  if type(explicit) == "table" and explicit.token == nil then
-    for at, guard in pairs(explicit) do
-      all[at], count = guard, type(at) == "number" and math.max(at, count) or count
+-- This coroutine's grants and the explicit guard, as the C half takes them; nil if there are no grants.
+function guards.context(c, given)
+  local raw <const>, lines <const> = raw_of(c), {}
+  local own <const>, states <const> = own_grants(raw), shared.grant.states
+  for i, grant in ipairs(own) do lines[i] = states[grant].lines end
+  each_foreign(raw, function(foreign, state)
+    for _, grant in ipairs(own) do
+      if (states[grant].replaces or NONE)[foreign] then return end
     end
-  end
-  if count == 0 and explicit ~= nil then all, count = { explicit }, 1 end
-  for _, grant in ipairs(grants) do
-    local is_new = true
-    for _, guard in pairs(all) do
-      if type(guard) == "table" and guard.token == grant.token and guard.path == grant.path then is_new = false end
-    end
-    if is_new then all[count + 1], count = { path = grant.path, token = grant.token }, count + 1 end
-  end
-  return all
+    lines[#lines + 1] = state.lines
+  end)
+  return lines[1] and { __lines = table.concat(lines, "\n"), is_own = own[1] ~= nil, given = given }
 end
 
 -- These two return the options of a write; or nil, err.
@@ -179,15 +156,11 @@ local function add_guards(raw, options)
   if options ~= nil and type(options) ~= "table" then return options end -- the C half rejects it
   local explicit <const> = options and options.guard
   if lingering[raw] and explicit ~= guards.RELEASE then return nil, guards.closed_error() end
-  if explicit and getmetatable(explicit) == EXACTLY then return with_guard(options, explicit.guard) end
-  local list <const> = own_grants(raw)
-  if list and list[1] then
-    local held <const>, err <const> = guards.check(raw)
-    if not held then return nil, err end
-    if list[1] then return with_guard(options, merge(explicit, list)) end
-  end
-  if explicit ~= nil then return options end
-  return check_unguarded(raw, options)
+  if getmetatable(explicit) == EXACTLY then return explicit.guard and with_guard(options, explicit.guard) or options end
+  local held <const>, err <const> = guards.check(raw)
+  if not held then return nil, err end
+  local context <const> = guards.context(raw, explicit)
+  return context and with_guard(options, context) or options
 end
 
 local function check_guards(raw, options)
@@ -250,7 +223,7 @@ end
 local close_session <const> = client.close
 
 function guards.close_now(c)
-  holders[raw_of(c)], unreleased[raw_of(c)] = nil, nil
+  holders[raw_of(c)] = nil
   return close_session(raw_of(c))
 end
 

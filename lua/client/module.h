@@ -60,8 +60,8 @@ bool option_flag(lua_State *L, int arg, const char *name);
 lua_Integer option_integer(lua_State *L, int arg, const char *name, lua_Integer otherwise,
                            lua_Integer max); /* 0 .. max */
 const char *option_text(lua_State *L, int arg, const char *name); /* NULL: not given */
-/* A table with path and token, such as a lock, or an array of those. It leaves what the result
- * borrows on the stack. The result is `guard`, or else begins a tl_guard_group. NULL: not given. */
+/* A table with path and token, such as a lock, an array of those, or what guards.lua has put in
+ * their place. It leaves what the result borrows on the stack. NULL: not given. */
 const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard);
 /* (method, index, filter) -> the C method, whose options at `index` are first replaced with
  * filter(client, options, first argument). If the filter returns a second value, such as nil, err, the

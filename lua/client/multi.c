@@ -195,25 +195,6 @@ static int push_failed(lua_State *L, int code, int failed)
     return 2;
 }
 
-/* The guards of the option come first, so that they are checked before anything else. */
-static tl_op *ops_push(lua_State *L, lua_Integer count, int *guards_count)
-{
-    tl_guard one;
-    const tl_guard *guard = option_guard(L, AT_OPTIONS, &one);
-    tl_guard_group all = { .guards = &one, .count = guard != NULL };
-
-    if (guard != NULL && guard != &one) all = *(const tl_guard_group *) guard;
-    tl_op *ops = lua_newuserdatauv(L, (all.count + (size_t) count) * sizeof *ops + 1, 0);
-
-    for (size_t i = 0; i < all.count; i++) {
-        ops[i] = (tl_op){ .kind = TL_OP_GUARD,
-                          .path = all.guards[i].path,
-                          .token = all.guards[i].token };
-    }
-    *guards_count = (int) all.count;
-    return ops;
-}
-
 /* Pushes the option `release`, which commit.lua has replaced with {path, token, sent, rejected}. */
 static const tl_lock *release_push(lua_State *L, tl_lock *lock)
 {
@@ -236,7 +217,8 @@ int client_multi(lua_State *L)
     static const char *const names[] = { "timeout_ms", "guard", "scope", "release", NULL };
     uint64_t zxid = 0;
     tl_lock lock;
-    int failed = -1, guards;
+    tl_guard guard;
+    int failed = -1;
 
     luaL_checktype(L, AT_OPS, LUA_TTABLE);
     lua_settop(L, AT_OPTIONS);
@@ -248,7 +230,8 @@ int client_multi(lua_State *L)
     luaL_argcheck(L, count <= OPS_MAX, AT_OPS,
                   "the transaction has more than 100,000 operations");
     lua_newtable(L); /* this table is at stack index AT_KEPT */
-    tl_op *const all = ops_push(L, count, &guards), *const ops = all + guards;
+    how.guard = option_guard(L, AT_OPTIONS, &guard);
+    tl_op *const ops = lua_newuserdatauv(L, (size_t) count * sizeof *ops + 1, 0);
 
     for (lua_Integer i = 0; i < count; i++) {
         if (lua_rawgeti(L, AT_OPS, i + 1) != LUA_TTABLE)
@@ -263,7 +246,7 @@ int client_multi(lua_State *L)
     const int release = lua_gettop(L);
     tl_client *tl = ask_begin(L, AT_OPTIONS);
     const int code = tl == NULL ? TL_CLOSED
-                                : tl_multi_as(tl, all, (size_t) (guards + count), &how,
+                                : tl_multi_as(tl, ops, (size_t) count, &how,
                                               &nodes, &zxid, &failed);
 
     s->got = nodes;
@@ -274,10 +257,10 @@ int client_multi(lua_State *L)
         lua_setfield(L, release, "rejected");
     }
     (void) ask_end(L, code);
-    if (code != 0) return push_failed(L, code, failed - guards);
+    if (code != 0) return push_failed(L, code, failed);
     lua_createtable(L, (int) count, 0);
     for (lua_Integer i = 0; i < count && nodes != NULL; i++) {
-        push_told(L, &ops[i], &nodes->at[guards + i]);
+        push_told(L, &ops[i], &nodes->at[i]);
         lua_rawseti(L, -2, i + 1);
     }
     scratch_drop(s);

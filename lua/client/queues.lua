@@ -12,7 +12,7 @@ local queue <const>, claim <const> = {}, grant_class("queue.give_back", "returne
 queue.__index, shared.queue = queue, queue
 local ADD <const> = accepts { priority = "integer", max = "integer", guard = "table", id = "string",
                               delay_ms = "integer", max_attempts = "integer" }
-local CLAIM <const> = accepts { wait_ms = "integer", try = "boolean", lease_ms = "integer" }
+local CLAIM <const> = accepts { wait_ms = "integer", try = "boolean", lease_ms = "integer", guard = "table" }
 local FAILURE_BYTES_MAX <const> = 1024 -- the queue keeps no more
 local RETRY <const> = accepts { delay_ms = "integer", error = "string" }
 
@@ -143,8 +143,12 @@ end
 function claim:retry(options)
   local given <const>, args <const> = check_options(options, RETRY), grant_of(self)
   args.delay, args.error = given.delay_ms, given.error
+  local state <const> = grants.states[self]
+  local was_releasing <const> = state.releasing
+  state.releasing = true
   local result <const>, err <const> = self.client:call("queue.retry", args,
                                                              { scope = given.scope, guard = guards.RELEASE })
+  state.releasing = was_releasing
   if result and result.returned then grants.finish(self) end
   if result and not result.returned and not grants.is_ending(self) then
     grants.lose(self, "no_node", "it had ended before its retry")

@@ -19,7 +19,7 @@
 -- Null data (a node without any) is tidelock.null, never nil. tidelock.version is the library's,
 -- "0.1.0". Of a time limit 0 is as short as can be, and tidelock.forever none.
 
-local _, shared <const> = ...
+local tidelock <const>, shared <const> = ...
 local client <const>, native <const> = shared.client, shared.native
 local check <const>, check_optional <const> = shared.check, shared.check_optional
 local check_options <const>, accepts <const>, PLAIN <const> = shared.check_options, shared.accepts, shared.PLAIN
@@ -29,7 +29,7 @@ local clock_ms <const> = native.clock_ms
 
 local GUARDED <const> = accepts { guard = "table" }
 local WAIT <const> = accepts { wait_ms = "integer" }
-local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
+local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean", guard = "table" }
 
 --- Connect.
 -- @function tidelock.connect
@@ -226,7 +226,8 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 -- @return "none", "opening", "ok", "jeopardy" (not renewed for half its time) or "over"; milliseconds
 --         for which it certainly lives; its number
 
---- Open a new session if the current one has expired. Later writes wait for it.
+--- Open a new session if the current one has expired. Later writes wait for it. This also
+-- acknowledges the loss of the old session's ephemeral nodes.
 -- @function client:reopen_session
 -- @return true, or nil, err
 
@@ -262,9 +263,10 @@ shared.acquire = acquire
 -- --- locks ---
 
 local lock <const> = grant_class("lock.release", "released")
-local LOCKS <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer" }
+local LOCKS <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
+                                guard = "table" }
 local LOCK <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
-                               reentrant = "boolean", timeout_ms = "integer" }
+                               reentrant = "boolean", timeout_ms = "integer", guard = "table" }
 local DELAY_MS_MAX <const> = 60000
 
 local function lock_args(given)
@@ -301,8 +303,9 @@ end
 -- @param options.max_hold_ms  the lock is lost this long after it was granted. held() turns false
 --         before another client can get it, even if no server is reachable
 -- @param options.timeout_ms until a server has heard of it
+-- @param options.guard    tidelock.UNGUARDED: the wait has nothing to do with this coroutine's grants
 -- @return a lock {path, token}, which guards this coroutine's writes until it is released. <close>
---         releases it, and the collector does not. Or false, err
+--         releases it, and the collector does not. Its `guarded` is the client with this guard. Or false, err
 function client:lock(path, options)
   check(path, "string", "path")
   local given <const> = check_options(options, LOCK)
@@ -311,8 +314,9 @@ end
 
 local rwlock <const> = grant_class("rwlock.release", "released")
 local permit <const> = grant_class("semaphore.release", "released")
-local RWLOCK <const> = accepts { wait_ms = "integer", try = "boolean", reentrant = "boolean" }
-local SEMAPHORE <const> = accepts { wait_ms = "integer", try = "boolean", limit = "integer", weight = "integer" }
+local RWLOCK <const> = accepts { wait_ms = "integer", try = "boolean", reentrant = "boolean", guard = "table" }
+local SEMAPHORE <const> = accepts { wait_ms = "integer", try = "boolean", limit = "integer", weight = "integer",
+                                    guard = "table" }
 
 --- Take a read-write lock for shared access.
 -- @param options.wait_ms, options.try, options.reentrant  as in lock
@@ -397,10 +401,10 @@ function election:while_leading(value, task, options)
   local again, err = true, nil
   while again do
     local term
-    term, err = c:reopen_session()
+    term, err = native.reopen_session(c.raw or c)
     if term then
       term, err = grants.request_grant(c, leadership, "election.campaign", { path = c:path(self.path), value = value },
-                                       given)
+                                       { scope = given.scope, guard = tidelock.UNGUARDED })
     end
     if not term then
       again, err = loop:retry("election.campaign", err, given.scope)

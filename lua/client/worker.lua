@@ -51,8 +51,9 @@ end
 -- Returns the error that ends this slot, or nil.
 local function claim_and_serve(w)
   local c <const>, scope <const> = w.client, w.scope
-  local claim, err = c:reopen_session()
-  if claim then claim, err = w.queue:claim { lease_ms = w.options.lease_ms, scope = scope } end
+  local claim, err = guards.check(c, true)
+  if claim then claim, err = native.reopen_session(c.raw or c) end
+  if claim then claim, err = w.queue:claim(guards.without { lease_ms = w.options.lease_ms, scope = scope }) end
   if not claim then return select(2, w.loop:retry("queue.claim", err, scope)) end
   err = shared.check_arrival(claim, scope)
   if err then return err end

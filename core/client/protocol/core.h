@@ -289,6 +289,11 @@ struct client_grant;
 struct client_grant *client_core_grant_watch(struct client_core *c, uint64_t now_ms,
                                              struct bytes path, uint64_t token,
                                              client_grant_fn fn, void *ctx);
+/* An ephemeral node of the session was deleted. It must not call the core. */
+typedef void (*client_deleted_fn)(void *ctx, struct bytes path, uint64_t token, bool by_owner);
+void client_core_on_deleted(struct client_core *c, client_deleted_fn fn, void *ctx);
+/* Makes the servers report this session's deletions from now on, as a watch of any grant does. */
+void client_core_report_deletions(struct client_core *c);
 /* Marks every watch of this grant, because its release is about to be sent. */
 void client_core_grant_releasing(struct client_core *c, struct bytes path, uint64_t token);
 bool client_grant_is_releasing(const struct client_grant *g);

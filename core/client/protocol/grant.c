@@ -76,21 +76,48 @@ static void on_checked(void *ctx, int code, const char *message,
     }
 }
 
-static void arm(struct client_grant *g)
+/* Without a grant, the request only subscribes the connection. */
+static uint64_t send_watch(struct client_core *c, struct client_grant *g)
 {
-    struct client_core *c = g->core;
     struct buf params = { 0 };
 
     pack_uint(&params, c->session);
-    pack_str(&params, path_of(g));
-    pack_uint(&params, g->token);
-    g->check = client_core_request(c, c->now_ms,
-                                   &(struct client_request){ .method = METHOD_GRANT_WATCH,
-                                                             .params = buf_bytes(&params),
-                                                             .args_count = 3,
-                                                             .done = on_checked,
-                                                             .ctx = g });
+    pack_str(&params, g != NULL ? path_of(g) : BYTES_LIT("/"));
+    pack_uint(&params, g != NULL ? g->token : 0);
+    const uint64_t handle = client_core_request(c, c->now_ms,
+                                                &(struct client_request){ .method = METHOD_GRANT_WATCH,
+                                                                          .params = buf_bytes(&params),
+                                                                          .args_count = 3,
+                                                                          .done = g != NULL ? on_checked : NULL,
+                                                                          .ctx = g });
+
     buf_fini(&params);
+    return handle;
+}
+
+static void arm(struct client_grant *g)
+{
+    g->check = send_watch(g->core, g);
+}
+
+static void subscribe(struct client_core *c)
+{
+    const bool is_subscribed = c->subscribed_session == c->session || !list_empty(&c->grants);
+
+    if (!is_subscribed && c->stage == CLIENT_READY && session_lives(c)) (void) send_watch(c, NULL);
+}
+
+void client_core_report_deletions(struct client_core *c)
+{
+    if (c->reporting_session == c->session) return;
+    c->reporting_session = c->session;
+    subscribe(c);
+}
+
+void client_core_on_deleted(struct client_core *c, client_deleted_fn fn, void *ctx)
+{
+    c->on_deleted = fn;
+    c->deleted_ctx = ctx;
 }
 
 static void arm_soon(struct client_grant *g)
@@ -121,6 +148,7 @@ uint64_t grants_tick(struct client_core *c, uint64_t now_ms)
 void grants_connection_ready(struct client_core *c)
 {
     c->subscribed_session = 0;
+    if (c->reporting_session == c->session) subscribe(c);
     LIST_EACH(at, &c->grants)
     {
         struct client_grant *g = CONTAINER_OF(at, struct client_grant, member);
@@ -185,6 +213,8 @@ void grants_deleted_came(struct client_core *c, const msgpack_object *params)
     struct client_grant *g;
 
     if (params->via.array.size < 4 || rpc_uint(&at[0], 0) != c->session) return;
+    if (c->on_deleted != NULL)
+        c->on_deleted(c->deleted_ctx, rpc_bytes(&at[1]), rpc_uint(&at[2], 0), rpc_is_true(&at[3]));
     while ((g = find(c, rpc_bytes(&at[1]), rpc_uint(&at[2], 0))) != NULL) {
         report(g, rpc_is_true(&at[3]) ? 0 : ERR_NO_NODE);
     }

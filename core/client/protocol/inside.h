@@ -230,6 +230,9 @@ struct client_core {
     struct list grants_unchecked; /* their `grant.watch` is sent at grants_check_ms */
     uint64_t grants_check_ms;
     uint64_t subscribed_session; /* this connection reports its deleted nodes; 0: none */
+    uint64_t reporting_session;  /* of the last client_core_report_deletions() */
+    client_deleted_fn on_deleted;
+    void *deleted_ctx;
 
     struct list wanted, watches; /* those to be asked for; those asked for and armed */
     struct list chunks;

@@ -28,14 +28,6 @@ static struct bytes cursor_of(enum method method, const msgpack_object *result)
     return rpc_bytes(rpc_member(last_item(rpc_member(page, "nodes")), "path"));
 }
 
-/* Queries are not compared, or service discovery would fail on a busy server before 0.5.0. */
-static uint64_t moment_of(enum method method, const msgpack_object *result)
-{
-    if (method == METHOD_QUERY) return 0;
-    if (method == METHOD_TREE) return rpc_uint(rpc_member(result, "zxid"), 0);
-    return rpc_uint(rpc_member(rpc_member(result, "stat"), "pzxid"), 0);
-}
-
 static enum pages_step restart(struct pages *p)
 {
     buf_clear(&p->last);
@@ -47,11 +39,7 @@ enum pages_step pages_take(struct pages *p, int code, const msgpack_object *resu
 {
     if (code == ERR_BAD_OPTION && p->snapshot != 0) return restart(p);
     if (code != 0) return PAGES_END;
-    if (p->last.len == 0) {
-        p->snapshot = rpc_uint(rpc_member(result, "snapshot"), 0);
-        p->moment = moment_of(p->method, result);
-    }
-    if (moment_of(p->method, result) != p->moment) return restart(p);
+    if (p->last.len == 0) p->snapshot = rpc_uint(rpc_member(result, "snapshot"), 0);
     buf_clear(&p->last);
     buf_put_bytes_raw(&p->last, cursor_of(p->method, result));
     return p->last.len > 0 ? PAGES_NEXT : PAGES_END;

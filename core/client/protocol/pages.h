@@ -2,8 +2,7 @@
  *
  * The listing is a `children` or a `tree` without `limit`, or a `query` whose value has `more` and
  * `after`. Later pages name the first page's snapshot. If that has ended, for example with the
- * connection, the listing starts again. A server before 0.5.0 has no snapshots, so `children` and
- * `tree` also start again if the nodes have changed. No I/O. */
+ * connection, the listing starts again. No I/O. */
 #ifndef CORE_CLIENT_PROTOCOL_PAGES_H
 #define CORE_CLIENT_PROTOCOL_PAGES_H
 
@@ -13,15 +12,14 @@ enum { PAGES_ATTEMPTS_MAX = 10 };
 
 /* Goes with ERR_BUSY. */
 #define PAGES_UNSTABLE_WHY                                                                 \
-    "the nodes kept changing during the listing: retry or list a smaller subtree, and "    \
-    "upgrade servers older than 0.5.0"
+    "the listing was interrupted ten times: retry, or list a smaller subtree"
 
 /* Set `method`, and optionally `start`, and leave the rest zero. */
 struct pages {
     enum method method;
     struct buf start; /* the listing begins after this name or path */
     struct buf last;  /* of the previous page; empty: the next page is the first */
-    uint64_t snapshot, moment;
+    uint64_t snapshot;
     unsigned restarts;
 };
 
