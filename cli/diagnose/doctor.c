@@ -12,7 +12,6 @@
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/diagnose/certificate_check.h"
-#include "cli/diagnose/deadlock_check.h"
 #include "cli/diagnose/migration_check.h"
 #include "cli/diagnose/quota_check.h"
 #include "cli/diagnose/trigger_check.h"
@@ -506,7 +505,6 @@ int command_doctor(const struct options *o)
     check_preferred_leader(&f);
     if (has_quorum() && statuses.at[statuses.leader].has_quotas)
         quota_check(&f, &servers.at[statuses.leader], limit_ms);
-    if (has_quorum()) deadlock_check(&f, &servers.at[statuses.leader], limit_ms);
     certificate_check(&f, o);
     /* Check migrations only if there are any. The check needs `admin` or an `own` rule, and the
      * server records a denial for users who have neither. */

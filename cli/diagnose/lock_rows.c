@@ -252,11 +252,7 @@ void lock_put_parties(struct buf *out, const char *indent, const msgpack_object 
 void locks_put_deadlocks(struct buf *out, const msgpack_object *result)
 {
     for (struct items each = field_items(result, "deadlocks"); items_next(&each);) {
-        const bool is_certain = field_is_true(each.item, "certain");
-
-        buf_printf(out,
-                   is_certain ? "deadlock %s ago, ended by failing the first call: "
-                              : "possible deadlock for %s: ",
+        buf_printf(out, "deadlock %s ago, ended by failing the first call: ",
                    age_of(result, each.item).text);
         escape_put(out, field_bytes(each.item, "text"));
         buf_put_u8(out, '\n');

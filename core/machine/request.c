@@ -180,6 +180,26 @@ int want_next(struct reader *r, struct want *w)
     return r->bad ? ERR_BAD_MESSAGE : 0;
 }
 
+bool want_is_separator(const struct want *w)
+{
+    return w->kind == WANT_GUARD && w->token == 0 && bytes_equal(w->path, BYTES_LIT("/"));
+}
+
+struct call_guards call_guards_of(const struct request *r)
+{
+    return (struct call_guards){ .wants = reader_of(r->wants), .role = GUARD_CONDITION };
+}
+
+bool call_guards_next(struct call_guards *each, struct want *w)
+{
+    while (reader_left(&each->wants) > 0 && want_next(&each->wants, w) == 0) {
+        if (w->kind != WANT_GUARD) continue;
+        if (!want_is_separator(w)) return true;
+        if (each->role < GUARD_FENCE) each->role++;
+    }
+    return false;
+}
+
 static void put_wants(struct buf *out, const struct request *r)
 {
     buf_put_uint(out, r->wants_count);
@@ -270,19 +290,23 @@ static int read_wants(struct reader *reader, struct request *r, uint32_t *others
 {
     uint64_t count = read_uint(reader);
     const uint8_t *first = reader->at;
+    uint32_t separators = 0;
     struct want w;
 
     *others = 0;
     if (reader->bad) return ERR_BAD_MESSAGE;
-    if (count > (r->fence.session != 0 ? REQUEST_WANTS_MAX : MULTI_OPS_MAX)) return ERR_TOO_LARGE;
+    if (count > REQUEST_WANTS_MAX) return ERR_TOO_LARGE;
     for (uint64_t i = 0; i < count; i++) {
         int code = want_next(reader, &w);
 
         if (code != 0) return code;
         if (!want_is_guard(w.kind) && (*others)++ == 0) r->first_path = w.path;
+        separators += want_is_separator(&w);
+        r->conditions_count += separators < GUARD_HOLDING;
         r->restores |= w.kind == WANT_RESTORE;
         r->names_reserved |= path_is_reserved(w.kind == WANT_COPY ? w.to : w.path);
     }
+    if (*others > MULTI_OPS_MAX && r->fence.session == 0) return ERR_TOO_LARGE;
     r->wants_count = (uint32_t)count;
     r->wants = bytes_of(first, (size_t)(reader->at - first));
     return 0;

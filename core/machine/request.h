@@ -52,8 +52,8 @@ enum request_kind {
  * client may still be running, so its lock delays apply. Earlier releases ignore the value. */
 enum { REQUEST_CLOSE_FORCED = 1 };
 
-/* The wants of a fenced write; other requests have MULTI_OPS_MAX. A ZooKeeper client limits a
- * multi only by its bytes. The leader resolves all wants without serving others in between. */
+/* The wants of any request. Guards aside, only a ZooKeeper client's multi may have more than
+ * MULTI_OPS_MAX, because that client limits it only by its bytes. The leader resolves all wants without serving others in between. */
 enum { REQUEST_WANTS_MAX = 16384 };
 
 enum want_kind {
@@ -126,6 +126,7 @@ struct request {
     struct request_fence fence; /* WRITE whose `session` is 0 */
     uint32_t wants_count;
     struct bytes wants;                  /* WRITE, CALL: encoded; see want_next() */
+    uint32_t conditions_count;           /* set by decoding a CALL: its wants before GUARD_HOLDING */
     struct bytes first_path;             /* set by decoding: of the first want that is no guard */
     bool names_reserved;                 /* set by decoding: a want targets a path in /tidelock */
     bool restores;                       /* set by decoding: there is a WANT_RESTORE */
@@ -150,5 +151,23 @@ bool request_is_member(struct bytes bytes);
 void want_encode(struct buf *out, const struct want *w); /* appends; for request.wants */
 /* Reads the next want of a reader over request.wants; ERR_BAD_MESSAGE. */
 int want_next(struct reader *r, struct want *w);
+
+/* The guards of a CALL are in up to four sections, in this order. Each begins after a *separator*, the
+ * guard ["/", 0], which always passes. To release 0.5.0, all of them are conditions. */
+enum guard_role {
+    GUARD_CONDITION,
+    GUARD_HELD_CONDITION, /* also counts as GUARD_HOLDING; a client writes this separator itself */
+    GUARD_HOLDING,        /* the option `holding` */
+    GUARD_FENCE,          /* the option `fence` */
+};
+bool want_is_separator(const struct want *w);
+
+struct call_guards {
+    struct reader wants;
+    enum guard_role role; /* of the guard that was read last */
+};
+struct call_guards call_guards_of(const struct request *r);
+/* Reads the next WANT_GUARD that is no separator. False at the end. */
+bool call_guards_next(struct call_guards *each, struct want *w);
 
 #endif

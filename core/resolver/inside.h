@@ -12,7 +12,7 @@ uint64_t who_asks(const struct resolver *r, const struct request *q);
 
 /* writes.c */
 void write_resolve(struct resolver *r, const struct asker *a, const struct request *q);
-/* Every want is a guard that passes; else refuses and is false. */
+/* Checks the conditions of a call. False: the call has been rejected or put off. */
 bool guards_pass(struct resolver *r, const struct asker *a, const struct request *q);
 
 /* auth_reserved.c: 0, or ERR_RESERVED with r->out's message. */

@@ -6,6 +6,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/calls/account.h"
 #include "core/resolver/calls/cleanup_retries.h"
+#include "core/resolver/calls/refs.h"
 #include "core/resolver/deployment/dependents.h"
 #include "core/resolver/deployment/recipe_migrations.h"
 #include "core/resolver/expiring.h"
@@ -26,6 +27,7 @@ static void on_committed(struct resolver *r, const struct txn *t)
     dependents_follow(r, t->ops);
     expiring_note_commit(r, t->ops);
     locks_follow(r, t->ops);
+    refs_follow(r, t);
     watches_wake(r, t->ops);
     if (t->session != 0 && t->seq != 0) held_release(r, t->session);
 }

@@ -498,7 +498,9 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
 
 bool guards_pass(struct resolver *r, const struct asker *a, const struct request *q)
 {
+    struct request conditions = *q;
     uint32_t parts_count;
 
-    return wants_resolve(r, a, q, &parts_count);
+    conditions.wants_count = q->conditions_count;
+    return wants_resolve(r, a, &conditions, &parts_count);
 }

@@ -38,7 +38,10 @@ static bool guards_fit(const msgpack_object *o)
     for (uint32_t i = 0; i < o->via.array.size; i++) {
         const msgpack_object *guard = &o->via.array.ptr[i];
 
-        if (guard->type != MSGPACK_OBJECT_ARRAY || guard->via.array.size != 2) return false;
+        if (guard->type != MSGPACK_OBJECT_ARRAY) return false;
+        const uint32_t size = guard->via.array.size;
+
+        if (size != 2 && (size != 3 || !is_text(&guard->via.array.ptr[2]))) return false;
         if (!is_text(&guard->via.array.ptr[0])) return false;
         if (guard->via.array.ptr[1].type != MSGPACK_OBJECT_POSITIVE_INTEGER) return false;
     }

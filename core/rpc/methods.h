@@ -32,7 +32,8 @@
 enum { STAT_FIELDS_COUNT = 13 };
 
 /* The options of every write: WRITES in the table. */
-#define WRITE_OPTIONS V(session, u) V(seq, u) V(ack, u) V(guard, g) V(alive, u) V(abandon, b)
+#define WRITE_OPTIONS                                                                      \
+    V(session, u) V(seq, u) V(ack, u) V(guard, g) V(fence, g) V(alive, u) V(abandon, b)
 
 /* READS: those of every read, which say how new what it tells must be, as get explains. */
 #define READ_OPTIONS V(consistency, s) V(at_least, u) V(max_lag_ms, u)
@@ -367,15 +368,16 @@ enum method_needs {
       "the values `watch` and `number` from that notification. The server handles this " \
       "request immediately, without waiting for earlier requests. The request succeeds "   \
       "even if the values match no such notification.") \
-    M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u), \
+    M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u) V(holding, g), \
       "{value, zxid}", \
       "Runs a recipe function, such as `lock.acquire`, as one transaction. The function may " \
       "wait, for example until a lock is free. The option `timeout_ms` limits the waiting " \
       "time. If the option is omitted or 0, there is no limit. The result's field `value` is " \
       "the function's return value.\n\n" \
-      "The guard `[\"/\", 0]` always passes. It states that the caller has no time limit, and " \
-      "cannot release the grants of the guards after it while it waits. Only such a call can " \
-      "fail with `deadlock`.") \
+      "The option `holding` names the grants that the caller keeps while it waits. Only such a " \
+      "call can fail with `deadlock`. A grant that has already ended is ignored, and one that " \
+      "is lost during the wait fails the call with `guard_failed`. Entries of `guard` that " \
+      "follow the entry `[\"/\", 0]` count as `holding` too.") \
     M(QUERY, "query", NODES, V(function, s) V(args, v), READS V(explain, b) V(snapshot, u), \
       "{value, snapshot, zxid}", \
       "Runs a recipe function on this server in read-only mode. A query supports the same " \
@@ -565,8 +567,8 @@ enum method_needs {
       "- `complete` is false while holders may be missing.\n" \
       "- `absent_waiters` have a place in the queue, but their calls have not reached this server.\n" \
       "- An `older` waiter began at an unknown time before its `since_ms`.\n" \
-      "- `deadlocks` has up to 16 possible ones, and the last 16 `certain` ones, in which the " \
-      "first call was failed.") \
+      "- `deadlocks` has the last 16, in each of which the first call was failed. `certain` is " \
+      "always true.") \
     M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
       "Returns the most recent recipe runs on this server that failed or called `tx:log()`. " \

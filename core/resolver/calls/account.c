@@ -69,8 +69,9 @@ void kept_remove(struct resolver *r, struct user_usage *u, unsigned calls, size_
 
 size_t call_kept_bytes(const struct parked_call *c, size_t more)
 {
-    const size_t bytes = more + c->watch_bytes + c->until_gone.len + c->sources.len +
-                         c->queue_notes.len + c->copies_count * sizeof(struct call_copy);
+    const size_t bytes = more + c->watch_bytes + c->ref_bytes + c->until_gone.len +
+                         c->sources.len + c->queue_notes.len +
+                         c->copies_count * sizeof(struct call_copy);
 
     return c->request.len + (bytes > CALL_FREE_BYTES ? bytes - CALL_FREE_BYTES : 0);
 }

@@ -38,6 +38,7 @@ bool call_record_put(struct resolver *r, const struct parked_call *c)
     if (a.began == 0) a.began = r->tx.zxid;
     record_path(&path, &a);
     deferred_encode_cancel(&data, &a, c->request);
+    buf_put_bytes_raw(&data, buf_bytes(&c->released));
     const bool is_stored = put(&r->tx, a.session, buf_bytes(&path), buf_bytes(&data));
 
     buf_fini(&path);
@@ -59,14 +60,17 @@ void call_record_delete(struct resolver *r, const struct asker *a)
     buf_fini(&path);
 }
 
-bool call_record_exists(struct resolver *r, const struct asker *a)
+bool call_record_load(struct resolver *r, struct parked_call *c)
 {
     struct buf path = { 0 };
+    struct deferred record;
     struct node n;
 
-    record_path(&path, a);
+    record_path(&path, &c->asker);
     const bool exists = node_find(&r->pending.view, buf_bytes(&path), &n);
 
+    if (exists && deferred_decode(n.data, &record))
+        buf_put_bytes_raw(&c->released, record.released);
     buf_fini(&path);
     return exists;
 }

@@ -2,9 +2,11 @@
  *
  * A new leader learns of a waiting call only if its server sends it again. If the server and the client
  * have both died, the record is all that is left, and the end of the session runs its cleanup. Built-in
- * recipes need none, because their waiting calls own only ephemeral nodes.
+ * recipes need none, because their waiting calls own only ephemeral nodes. Any call also gets a record
+ * once a grant of its fence has been released (refs.h).
  *
- *     /tidelock/calls/<session>-<seq>   ephemeral; a `cancel` as in triggers/deferred.h */
+ *     /tidelock/calls/<session>-<seq>   ephemeral; a `cancel` as in triggers/deferred.h, and then
+ *                                       the released tokens */
 #ifndef CORE_RESOLVER_CALLS_CALL_RECORDS_H
 #define CORE_RESOLVER_CALLS_CALL_RECORDS_H
 
@@ -23,7 +25,8 @@ void call_record_delete_at(struct resolver *r, struct bytes path);
  * those behind. */
 void call_records_prune(struct resolver *r, uint64_t session);
 
-bool call_record_exists(struct resolver *r, const struct asker *a);
+/* Fills c->released. False: the call has no record. */
+bool call_record_load(struct resolver *r, struct parked_call *c);
 /* Replaces `path`, which may be empty, with that of the session's next record. */
 enum kv_step call_record_next(struct resolver *r, uint64_t session, struct buf *path);
 /* `record` borrows from `data`. False: the node is no record. */

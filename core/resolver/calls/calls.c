@@ -6,6 +6,7 @@
 #include "core/resolver/calls/cleanups.h"
 #include "core/resolver/calls/parked.h"
 #include "core/resolver/calls/queue_entries.h"
+#include "core/resolver/calls/refs.h"
 #include "core/resolver/calls/runs.h"
 #include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/txn/shares.h"
@@ -64,10 +65,15 @@ static int call_wait(struct resolver *r, struct parked_call *c, bool has_cancel)
     const struct asker *a = &c->asker;
     const char *no_session = "this call has to wait, which requires a session: open a "
                              "session and call again";
+    const bool needs_record = has_cancel && !c->has_record;
     char why[SHARE_WHY_MAX];
     int code = 0;
 
     tx_finish(&r->tx);
+    const bool records = a->session != 0 &&
+                         (needs_record || (c->has_unrecorded_release && !c->only_held)) &&
+                         call_record_put(r, c);
+
     buf_fini(&c->until_gone);
     if (a->session == 0) {
         txn_refuse(r, a, ERR_BAD_MESSAGE, bytes_str(no_session), -1);
@@ -81,7 +87,7 @@ static int call_wait(struct resolver *r, struct parked_call *c, bool has_cancel)
         txn_skip_rejected(r, a, ERR_BUSY, bytes_str(why));
     } else if (call_limit(r, c) != NULL) {
         txn_skip_rejected(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
-    } else if (has_cancel && !c->has_record && !call_record_put(r, c)) {
+    } else if (needs_record && !records) {
         txn_skip_rejected(r, a, ERR_DISK_FULL,
                           BYTES_LIT("there is no disk space to store this waiting call"));
     } else if (!txn_fits(r, 0)) {
@@ -92,7 +98,8 @@ static int call_wait(struct resolver *r, struct parked_call *c, bool has_cancel)
         call_note_queues(r, c);
         if (r->tx.ops.len > 0 || !c->recorded) commit_wait(r, a);
         c->recorded = true;
-        c->has_record |= has_cancel;
+        c->has_record |= records;
+        c->has_unrecorded_release &= !records;
         if (c->asker.began == 0) c->asker.began = r->zxid;
         if (!c->waits) call_register(r, c);
         watches_set(r, c, paths_of_run(r), r->out.until_gone);
@@ -244,9 +251,10 @@ static int call_succeed(struct resolver *r, struct parked_call *c, const struct 
 static int run_once(struct resolver *r, struct parked_call *c, const struct request *q, bool *good)
 {
     txn_begin_try(r, c->asker.session, CALL_OPS_MAX);
-    r->tx.track_reads = true;
     txn_ask(r, &c->asker, q->recipe);
-    if (!r->hooks->guards_pass(r, &c->asker, q)) return is_put_off(r) ? ERR_PENDING : 0;
+    if (!r->hooks->guards_pass(r, &c->asker, q) || !refs_pass(r, c, q))
+        return is_put_off(r) ? ERR_PENDING : 0;
+    r->tx.track_reads = true;
     call_run_script(r, c, q, &c->sources, false);
     (void) call_passes(r, c, q);
     if (is_put_off(r)) return ERR_PENDING;
@@ -312,12 +320,13 @@ int call_start(struct resolver *r, const struct asker *a, const struct request *
         return 0;
     }
     c = call_new(a, request);
+    c->ref_bytes = refs_bytes(q);
     c->account = c->usage = principal_usage(r, a);
     c->tries = r->attempt.is_active ? r->attempt.io_budget.tries : 0;
     if (c->usage != NULL && !call_is_built_in(r, q)) c->account = call_account(r, c->usage, q->recipe);
     if (call_has_waited(c)) {
         c->only_held = held_call_is_marked(r, a);
-        c->has_record = call_record_exists(r, a);
+        c->has_record = call_record_load(r, c);
     }
     code = call_run(r, c, q);
     c->tries = 0;

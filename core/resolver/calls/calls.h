@@ -48,7 +48,9 @@ struct parked_call {
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
     bool wants_grant; /* its function declares one, and has not returned yet */
-    bool has_guards;
+    bool has_unrecorded_release; /* in `released` */
+    bool is_unsearched;          /* `by_search` is in calls.unsearched */
+    bool is_blocked;             /* it has waited long enough to be part of a deadlock */
     bool has_read_data;     /* in its last run, so a write may end its wait */
     bool has_few_paths;     /* valid while it has watches */
     bool has_record;        /* call_records.h */
@@ -62,6 +64,12 @@ struct parked_call {
     struct work_item work;  /* pending from its wake-up until its run */
     struct list by_lane;
     struct list watches;
+    struct list refs; /* refs.h */
+    size_t ref_bytes;
+    struct buf released;   /* the tokens of its fence that were released while it waited */
+    struct list by_search; /* until the deadlock search has seen its latest wait */
+    uint64_t wait_ms;      /* when that wait began */
+    size_t vertex;         /* belongs to that search */
     uint64_t wakes_seen;        /* calls.wakes when it set them */
     struct user_usage *usage;   /* charged while it waits; may be NULL */
     struct user_usage *account; /* for its later runs, and its bytes beyond the request */
@@ -95,9 +103,10 @@ struct lane {
 };
 
 struct calls {
-    struct table lanes, watch_paths;
+    struct table lanes, watch_paths, ref_nodes;
     struct table by_seq; /* the calls that wait, by session and seq */
     struct list lanes_all;
+    struct list unsearched; /* the calls with a new wait, the oldest first */
     struct list helds; /* all, the oldest first */
     struct work_item timeouts, held_timeouts, late_answers, late_wakes;
     struct cleanup_retries retries;
@@ -163,6 +172,8 @@ void call_drop(struct resolver *r, struct parked_call *c);
 /* watches.c */
 void watches_set(struct resolver *r, struct parked_call *c, struct bytes paths,
                  bool until_gone);
+/* Schedules a deadlock search from the call, because any new wait can close a cycle. */
+void call_note_wait(struct resolver *r, struct parked_call *c);
 /* What watches_set() would add to the call's memory, at most. */
 size_t watches_bytes(const struct resolver *r, struct bytes paths, bool until_gone);
 void watches_drop(struct resolver *r, struct parked_call *c);

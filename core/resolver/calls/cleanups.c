@@ -166,7 +166,8 @@ enum cleanup_outcome cleanup_recorded_call(struct resolver *r, struct bytes path
         const struct parked_call c =
             stored_call(r, &record.asker, record.request, tries, &q);
 
-        outcome = txn_begin_cleanup(r, &c, &q, true);
+        if (call_is_built_in(r, &q)) txn_begin(r, 0, 0);
+        else outcome = txn_begin_cleanup(r, &c, &q, true);
     } else {
         txn_begin(r, 0, 0);
     }

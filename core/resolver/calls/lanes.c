@@ -18,6 +18,7 @@ struct calls *calls_new(void)
     struct calls *all = mem_zalloc(sizeof *all);
 
     list_init(&all->lanes_all);
+    list_init(&all->unsearched);
     list_init(&all->waking);
     list_init(&all->helds);
     list_init(&all->unanswered);
@@ -34,6 +35,7 @@ void calls_free(struct calls *all)
     table_fini(&all->lanes);
     table_fini(&all->by_seq);
     table_fini(&all->watch_paths);
+    table_fini(&all->ref_nodes);
     deadlines_fini(&all->deadlines);
     script_result_fini(&all->spare);
     free(all->woken);
@@ -43,7 +45,8 @@ void calls_free(struct calls *all)
 void calls_check_empty(const struct calls *all)
 {
     CHECK(all->count == 0 && all->helds_count == 0 && all->kept_bytes == 0);
-    CHECK(all->watch_paths.count == 0 && all->deadlines.count == 0);
+    CHECK(all->watch_paths.count == 0 && all->ref_nodes.count == 0 &&
+          all->deadlines.count == 0);
 }
 
 static struct held_request *held_of_lane(struct list *l)

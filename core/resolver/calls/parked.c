@@ -7,6 +7,7 @@
 #include "core/base/hash.h"
 #include "core/resolver/calls/account.h"
 #include "core/resolver/calls/call_records.h"
+#include "core/resolver/calls/refs.h"
 #include "core/resolver/txn/rejected_request.h"
 #include "core/resolver/txn/shares.h"
 #include "core/session/session.h"
@@ -24,6 +25,8 @@ struct parked_call *call_new(const struct asker *a, struct bytes request)
     list_init(&c->by_lane);
     work_init(&c->work, call_run_woken);
     list_init(&c->watches);
+    list_init(&c->refs);
+    list_init(&c->by_search);
     list_init(&c->copies);
     return c;
 }
@@ -76,12 +79,15 @@ void call_drop(struct resolver *r, struct parked_call *c)
     if (c->waits && c->wants_grant) r->hooks->wait_abandoned(r, c);
     recalls_after_turn(r, writer_of(c), false, false);
     watches_drop(r, c);
+    refs_drop(r, c);
+    list_remove(&c->by_search);
     deadlines_remove(&r->calls->deadlines, &c->due);
     work_remove(&c->work);
     if (c->waits) leave_lane(r, c);
     buf_fini(&c->until_gone);
     buf_fini(&c->sources);
     buf_fini(&c->why);
+    buf_fini(&c->released);
     buf_fini(&c->queue_notes);
     free(c);
 }
@@ -140,7 +146,7 @@ void call_register(struct resolver *r, struct parked_call *c)
     c->asker_len = c->request.len;
     origin_add(r, c->asker.origin, c->asker_len);
     c->recipe = q.recipe;
-    c->has_guards = q.wants_count > 0;
+    refs_add_guards(r, c, &q);
     c->deadline_ms = ms_from_now(r, q.timeout_ms);
 }
 

@@ -119,7 +119,17 @@ static void watch_add(struct resolver *r, struct parked_call *c, struct bytes pa
     list_push(&c->watches, &w->by_call);
 }
 
-/* Anyone can wait for any node, for example with a guard. Other users' calls with many paths must not
+/* A call that keeps waking keeps its position, so it is searched too. */
+void call_note_wait(struct resolver *r, struct parked_call *c)
+{
+    if (c->is_unsearched) return;
+    c->is_unsearched = true;
+    c->wait_ms = r->now_ms;
+    list_remove(&c->by_search);
+    list_push(&r->calls->unsearched, &c->by_search);
+}
+
+/* Anyone can wait for any node. Other users' calls with many paths must not
  * delay the hand-over of a lock. */
 static void watches_finish(struct resolver *r, struct parked_call *c)
 {
@@ -132,6 +142,7 @@ static void watches_finish(struct resolver *r, struct parked_call *c)
         if (count++ < EXPIRY_AWAITED_MAX) expiring_note_awaited(r, script_wait_path(path));
     }
     c->has_few_paths = count <= FEW_PATHS;
+    call_note_wait(r, c);
     call_recharge(r, c);
     if (!c->has_few_paths) return;
     LIST_EACH(l, &c->watches)

@@ -1,42 +1,27 @@
 #include "core/resolver/locks/blockers.h"
 
-#include <stdlib.h>
-
-#include "core/base/check.h"
-#include "core/machine/later.h"
 #include "core/resolver/calls/runs.h"
 #include "core/resolver/locks/deadlocks.h"
 #include "core/resolver/locks/fields.h"
 #include "core/resolver/locks/waits.h"
+#include "core/session/session.h"
 #include "core/tree/path.h"
 
 enum { READ_STEPS = 10, STEP_BYTES = 256, DISK_US_MAX = 20000 };
 
 /* The holders that exclude a call of a built-in recipe, whichever node it watches now. */
 static const struct conflict {
-    const char *recipe, *function, *suffix; /* with a final slash: all children */
+    const char *recipe, *function, *suffix;
+    bool is_directory;
 } CONFLICTS[] = {
-    { "lock", "acquire", "/holder" },        { "lock", "acquire_all", "/holder" },
-    { "election", "campaign", "/leader" },   { "rwlock", "read", "/writer" },
-    { "rwlock", "write", "/writer" },        { "rwlock", "write", "/readers/" },
-    { "semaphore", "acquire", "/holders/" },
+    { "lock", "acquire", "/holder", false },
+    { "lock", "acquire_all", "/holder", false },
+    { "election", "campaign", "/leader", false },
+    { "rwlock", "read", "/writer", false },
+    { "rwlock", "write", "/writer", false },
+    { "rwlock", "write", "/readers", true },
+    { "semaphore", "acquire", "/holders", true },
 };
-
-/* Reads the number at the end of a node's data; 0 if there is none. */
-static uint64_t number_in(struct bytes data)
-{
-    enum { DIGITS_MAX = 18 };
-    uint64_t number = 0, unit = 1;
-
-    for (size_t i = 1; i <= data.len; i++, unit *= 10) {
-        const uint8_t digit = data.ptr[data.len - i];
-
-        if (digit < '0' || digit > '9') break;
-        if (i > DIGITS_MAX) return 0;
-        number += unit * (uint64_t) (digit - '0');
-    }
-    return number;
-}
 
 static bool read_node(struct graph *g, struct bytes path, struct node *n)
 {
@@ -46,181 +31,100 @@ static bool read_node(struct graph *g, struct bytes path, struct node *n)
     return found;
 }
 
-/* --- calls and their pins --- */
+/* --- vertices and edges --- */
 
-static void add_pin(struct graph *g, struct pinned p)
+static size_t add_vertex(struct graph *g, struct vertex v)
 {
-    p.offset = g->text.len;
-    p.by = g->call_count;
-    buf_put_bytes_raw(&g->text, p.path);
-    buf_put(&g->pin_room, &p, sizeof p);
+    buf_put(&g->vertex_room, &v, sizeof v);
+    g->vertices = (void *) g->vertex_room.ptr;
+    return g->vertex_count++;
 }
 
-static bool is_marker(const struct want *w)
+/* The index from an earlier search is out of range, or has another call or node. */
+static size_t call_vertex(struct graph *g, struct parked_call *c)
 {
-    return w->kind == WANT_GUARD && path_is_root(w->path);
+    if (c->vertex >= g->vertex_count || g->vertices[c->vertex].call != c)
+        c->vertex = add_vertex(g, (struct vertex){ .call = c });
+    return c->vertex;
 }
 
-/* False if the call's thread is not known to be blocked, or the loss of a grant will interrupt it. */
-static bool pin_grants(struct graph *g, struct parked_call *c, const struct request *q)
+static size_t node_vertex(struct graph *g, struct ref_node *node)
 {
-    struct reader wants = reader_of(q->wants);
-    bool is_marked = false;
-    struct want w;
-    struct node n;
+    if (node->vertex >= g->vertex_count || g->vertices[node->vertex].node != node)
+        node->vertex = add_vertex(g, (struct vertex){ .node = node });
+    return node->vertex;
+}
 
-    for (uint32_t i = 0; i < q->wants_count; i++) {
-        CHECK(want_next(&wants, &w) == 0);
-        g->steps++;
-        if (is_marker(&w)) {
-            is_marked = true;
-        } else if (is_marked && w.kind == WANT_GUARD) {
-            if (!read_node(g, w.path, &n) || n.czxid != w.token) {
-                call_ready(
-                    g->r, c); /* its next run fails anyway, and others may wait behind it */
-                return false;
-            }
-            if (n.owner != c->asker.session || n.life == NODE_LEASED) return false;
-            add_pin(g, (struct pinned){ .path = w.path, .weight = number_in(n.data) });
-        }
+static void add_edge(struct graph *g, struct edge e)
+{
+    buf_put(&g->edge_room, &e, sizeof e);
+    g->edges = (void *) g->edge_room.ptr;
+    g->edge_count++;
+    g->steps++;
+}
+
+/* --- the calls that keep a node --- */
+
+static bool is_held(const struct call_ref *p)
+{
+    return !p->is_place && !p->is_lost &&
+           (p->role == GUARD_HELD_CONDITION || p->role == GUARD_HOLDING);
+}
+
+bool call_holds_grants(const struct parked_call *c)
+{
+    LIST_EACH(at, &c->refs)
+    {
+        if (is_held(CONTAINER_OF(at, struct call_ref, by_call))) return true;
     }
-    return is_marked;
+    return false;
 }
 
-static void pin_places(struct graph *g, const struct parked_call *c,
-                       const struct request *q)
-{
-    struct buf locks = { 0 };
-    struct node note;
-
-    wait_put_locks(g->r, c, q, &locks);
-    for (struct reader each = reader_of(buf_bytes(&locks)); reader_left(&each) > 0;) {
-        const struct bytes lock = read_bytes(&each, SIZE_MAX);
-
-        g->steps += READ_STEPS;
-        if (!wait_find_note(g->r, c, lock, &note) || note.data.len == 0 ||
-            path_check(note.data) != 0)
-            continue;
-        struct buf place = { 0 };
-
-        buf_put_bytes_raw(&place, note.data);
-        if (read_node(g, buf_bytes(&place), &note) && note.owner == c->asker.session)
-            add_pin(g, (struct pinned){ .path = buf_bytes(&place), .is_place = true });
-        buf_fini(&place);
-    }
-    buf_fini(&locks);
-}
-
-/* A trigger or a timer of a user's recipe may revoke a grant or wake the call. */
-static bool acts_by_itself(struct graph *g, const struct request *q)
+/* Any client can name a grant, but it must not cause the failure of another user's call. */
+static bool is_same_user(struct graph *g, uint64_t owner, uint64_t caller)
 {
     struct kv_view *v = &g->r->pending.view;
-    struct node timers;
+    struct buf user = { 0 };
 
-    if (call_is_built_in(g->r, q)) return false;
+    if (owner == caller || owner == 0) return owner != 0;
     g->steps += 2 * READ_STEPS;
-    return script_node_data(v, SCRIPT_EVENTS, q->recipe).len > 0 ||
-           (script_node_read(v, LATER_DIRECTORY, q->recipe, &timers) &&
-            timers.children > 0);
+    buf_put_bytes_raw(&user, session_user(v, owner));
+    const struct bytes other = session_user(v, caller);
+    const bool is_same =
+        user.len == other.len && (user.len == 0 || bytes_equal(buf_bytes(&user), other));
+
+    buf_fini(&user);
+    return is_same;
 }
 
-static bool waits_forever(const struct resolver *r, const struct parked_call *c)
+static void add_keepers(struct graph *g, const struct ref_node *node)
 {
-    return c->has_guards && c->deadline_ms == 0 && c->again_ms == 0 && c->withdrawn == 0 &&
-           !work_is_pending(&c->work) && wait_age_ms(r, c) >= DEADLOCK_AGE_MS;
-}
-
-static void add_call(struct graph *g, struct parked_call *c)
-{
-    const struct request q = wait_request(c);
-    const size_t pins_before = g->pin_room.len;
-
-    if (!pin_grants(g, c, &q) || acts_by_itself(g, &q)) {
-        g->pin_room.len = pins_before;
-        return;
-    }
-    pin_places(g, c, &q);
-    buf_put(&g->call_room, &(struct blocked){ .call = c, .is_stuck = true },
-            sizeof(struct blocked));
-    g->call_count++;
-}
-
-static void add_calls(struct graph *g)
-{
-    const uint64_t until_us = kv_took_us(&g->r->pending.view) + DISK_US_MAX;
-
-    LIST_EACH(at, &g->r->calls->lanes_all)
+    LIST_EACH(at, &node->refs)
     {
-        LIST_EACH(link, &CONTAINER_OF(at, struct lane, by_all)->calls)
-        {
-            struct parked_call *c = CONTAINER_OF(link, struct parked_call, by_lane);
-
-            if (!waits_forever(g->r, c)) continue;
-            if (g->steps > DEADLOCK_SEARCH_STEPS_MAX / 2 ||
-                kv_took_us(&g->r->pending.view) > until_us)
-                return;
-            add_call(g, c);
-        }
-    }
-}
-
-static int by_path(const void *a, const void *b)
-{
-    const struct pinned *x = a, *y = b;
-    const int order = bytes_cmp(x->path, y->path);
-
-    return order != 0 ? order : (x->by > y->by) - (x->by < y->by);
-}
-
-/* --- edges --- */
-
-static size_t first_pin_from(const struct graph *g, struct bytes path)
-{
-    size_t low = 0, high = g->pin_count;
-
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-
-        if (bytes_cmp(g->pins[middle].path, path) < 0) low = middle + 1;
-        else high = middle;
-    }
-    return low;
-}
-
-/* Adds the edge to the node of pin `at`, and returns the first pin of the next node. */
-static size_t add_edge(struct graph *g, size_t at, uint64_t weight)
-{
-    struct edge e = { .first_pin = at, .weight = weight };
-
-    while (at < g->pin_count && bytes_equal(g->pins[at].path, g->pins[e.first_pin].path))
-        at++;
-    e.pin_count = at - e.first_pin;
-    g->steps += e.pin_count;
-    buf_put(&g->edge_room, &e, sizeof e);
-    g->edge_count++;
-    return at;
-}
-
-static void add_node(struct graph *g, struct bytes path, uint64_t weight)
-{
-    const size_t at = first_pin_from(g, path);
-
-    g->steps++;
-    if (at < g->pin_count && bytes_equal(g->pins[at].path, path))
-        (void) add_edge(g, at, weight);
-}
-
-/* `directory` ends with a slash. */
-static void add_children(struct graph *g, struct bytes directory, bool weighs)
-{
-    size_t at = first_pin_from(g, directory);
-
-    while (at < g->pin_count && bytes_begin_with(g->pins[at].path, directory)) {
-        const struct pinned *p = &g->pins[at];
+        const struct call_ref *p = CONTAINER_OF(at, struct call_ref, by_node);
 
         g->steps++;
-        if (path_parent(p->path).len + 1 != directory.len) at++; /* of a nested lock */
-        else at = add_edge(g, at, weighs ? p->weight : 1);
+        if (p->is_place ||
+            (is_held(p) && is_same_user(g, node->owner, p->call->asker.session)))
+            add_edge(g, (struct edge){ call_vertex(g, p->call), 1, p->is_place });
+    }
+}
+
+/* --- the nodes that a call waits for --- */
+
+static void add_node(struct graph *g, struct ref_node *node, uint64_t weight)
+{
+    if (node != NULL) add_edge(g, (struct edge){ node_vertex(g, node), weight, false });
+}
+
+static void add_children(struct graph *g, const struct ref_node *directory, bool weighs)
+{
+    if (directory == NULL) return;
+    LIST_EACH(at, &directory->children)
+    {
+        struct ref_node *child = CONTAINER_OF(at, struct ref_node, by_parent);
+
+        add_node(g, child, weighs ? child->weight : 1);
     }
 }
 
@@ -230,113 +134,195 @@ static uint64_t semaphore_need(struct graph *g, const struct request *q, struct 
     struct reader field = packed_field(q->args, BYTES_LIT("weight"));
     const uint64_t weight = packed_uint(&field, 1);
     struct node n;
-    const uint64_t limit = read_node(g, lock, &n) ? number_in(n.data) : 0;
+    const uint64_t limit = read_node(g, lock, &n) ? number_at_end(n.data) : 0;
 
     return weight > limit ? UINT64_MAX : limit - weight + 1;
 }
 
-static void add_conflict(struct graph *g, struct blocked *b, const struct request *q,
-                         struct bytes lock, struct bytes suffix)
+/* Returns the call's need, or 0 for a function that is not in the table. */
+static uint64_t add_conflicts(struct graph *g, const struct parked_call *c,
+                              const struct request *q)
 {
     const bool weighs = request_calls(q, "semaphore", "acquire");
-    struct buf path = { 0 };
+    struct buf locks = { 0 }, path = { 0 };
+    uint64_t need = 0;
 
-    buf_put_bytes_raw(&path, lock);
-    buf_put_bytes_raw(&path, suffix);
-    if (weighs) b->need = semaphore_need(g, q, lock);
-    if (suffix.ptr[suffix.len - 1] == '/') add_children(g, buf_bytes(&path), weighs);
-    else add_node(g, buf_bytes(&path), 1);
-    buf_fini(&path);
-}
-
-/* False for a function that is not in the table. */
-static bool add_conflicts(struct graph *g, struct blocked *b, const struct request *q)
-{
-    struct buf locks = { 0 };
-    bool is_known = false;
-
-    if (call_is_built_in(g->r, q)) wait_put_locks(g->r, b->call, q, &locks);
-    for (struct reader each = reader_of(buf_bytes(&locks)); reader_left(&each) > 0;) {
+    if (call_is_built_in(g->r, q)) wait_put_locks(g->r, c, q, &locks);
+    for (struct reader each = reader_of(buf_bytes(&locks)); reader_left(&each) > 0;
+         g->steps++) {
         const struct bytes lock = read_bytes(&each, SIZE_MAX);
 
         for (size_t i = 0; i < sizeof CONFLICTS / sizeof *CONFLICTS; i++) {
             if (!request_calls(q, CONFLICTS[i].recipe, CONFLICTS[i].function)) continue;
-            add_conflict(g, b, q, lock, bytes_str(CONFLICTS[i].suffix));
-            is_known = true;
+            buf_clear(&path);
+            buf_put_bytes_raw(&path, lock);
+            buf_put_text(&path, CONFLICTS[i].suffix);
+            struct ref_node *node = ref_node_find(g->r, buf_bytes(&path));
+
+            if (CONFLICTS[i].is_directory) add_children(g, node, weighs);
+            else add_node(g, node, 1);
+            need = weighs ? semaphore_need(g, q, lock) : 1;
         }
     }
     buf_fini(&locks);
-    return is_known;
+    buf_fini(&path);
+    return need;
 }
 
-static bool is_own_place(const struct graph *g, const struct blocked *b, struct bytes path)
-{
-    const size_t at = first_pin_from(g, path);
-
-    return at < g->pin_count && g->pins[at].is_place && g->calls + g->pins[at].by == b &&
-           bytes_equal(g->pins[at].path, path);
-}
-
-/* Returns the number of paths. A call that waits for its own place expects another to admit it. */
-static uint64_t add_nodes(struct graph *g, const struct blocked *b, struct bytes paths,
+/* Returns the number of paths. A call that waits for its own place expects another to admit
+ * it. */
+static uint64_t add_nodes(struct graph *g, const struct parked_call *c, struct bytes paths,
                           uint64_t weight)
 {
     uint64_t count = 0;
 
     for (struct reader each = reader_of(paths); reader_left(&each) > 0; count++) {
-        const struct bytes path = read_bytes(&each, SIZE_MAX);
+        struct ref_node *node = ref_node_find(g->r, read_bytes(&each, SIZE_MAX));
 
-        if (!is_own_place(g, b, path)) add_node(g, path, weight);
+        if (ref_node_waiter(node) != c) add_node(g, node, weight);
     }
+    g->steps += count;
     return count;
 }
 
-static void add_edges(struct graph *g, struct blocked *b)
+/* Returns the call's need. */
+static uint64_t add_awaited(struct graph *g, const struct parked_call *c)
 {
-    const struct request q = wait_request(b->call);
+    const struct request q = wait_request(c);
+    const uint64_t known_need = add_conflicts(g, c, &q);
+    uint64_t need = known_need > 0 ? known_need : 1;
     struct buf watched = { 0 };
 
-    const bool is_known = add_conflicts(g, b, &q);
-
-    watches_list(b->call, &watched);
-    if (b->call->until_gone.len > 0) {
-        (void) add_nodes(g, b, buf_bytes(&b->call->until_gone), b->need);
-    } else if (watched.len > 0 && request_calls(&q, "semaphore", "acquire")) {
-        struct reader first = reader_of(buf_bytes(&watched));
-
-        add_node(g, read_bytes(&first, SIZE_MAX),
-                 b->need); /* the place ahead, if it has one */
-    } else if (watched.len > 0 && !is_known && !b->call->has_read_data) {
-        b->need = add_nodes(g, b, buf_bytes(&watched), 1); /* any one wakes the call */
+    g->steps += 1 + c->request.len / STEP_BYTES;
+    if (c->until_gone.len > 0) {
+        (void) add_nodes(g, c, buf_bytes(&c->until_gone), need);
+    } else if (request_calls(&q, "semaphore", "acquire")) {
+        watches_list_first(c, 1, &watched); /* the place ahead, if it has one */
+        (void) add_nodes(g, c, buf_bytes(&watched), need);
+    } else if (known_need == 0 && (c->wants_grant || !c->has_read_data)) {
+        watches_list(c, &watched);
+        need = add_nodes(g, c, buf_bytes(&watched), 1); /* any one wakes the call */
     }
     buf_fini(&watched);
+    return need;
 }
 
+static bool waits_forever(struct graph *g, const struct parked_call *c)
+{
+    if (!c->is_blocked || c->deadline_ms != 0 || c->again_ms != 0 ||
+        work_is_pending(&c->work))
+        return false;
+    LIST_EACH(at, &c->refs)
+    {
+        const struct call_ref *p = CONTAINER_OF(at, struct call_ref, by_call);
+
+        g->steps++;
+        if (is_held(p) && p->is_leased) return false;
+    }
+    return true;
+}
+
+static void expand(struct graph *g, size_t index)
+{
+    const struct vertex v = g->vertices[index];
+    const size_t first_edge = g->edge_count;
+    uint64_t need = 1;
+
+    if (v.node != NULL) add_keepers(g, v.node);
+    else if (waits_forever(g, v.call)) need = add_awaited(g, v.call);
+    g->vertices[index].first_edge = first_edge;
+    g->vertices[index].edge_count = g->edge_count - first_edge;
+    g->vertices[index].need = need;
+    g->vertices[index].is_stuck = g->edge_count > first_edge;
+}
+
+/* --- where a search starts --- */
+
+static void add_places(struct graph *g, struct parked_call *c)
+{
+    const struct request q = wait_request(c);
+    struct buf locks = { 0 }, place = { 0 };
+    struct node n;
+
+    wait_put_locks(g->r, c, &q, &locks);
+    for (struct reader each = reader_of(buf_bytes(&locks)); reader_left(&each) > 0;) {
+        g->steps += READ_STEPS;
+        if (!wait_find_note(g->r, c, read_bytes(&each, SIZE_MAX), &n) || n.data.len < 2 ||
+            path_check(n.data) != 0)
+            continue;
+        buf_clear(&place);
+        buf_put_bytes_raw(&place, n.data);
+        if (read_node(g, buf_bytes(&place), &n) && n.owner == c->asker.session)
+            refs_add_place(g->r, c, buf_bytes(&place), &n);
+    }
+    g->steps += 1 + c->request.len / STEP_BYTES;
+    buf_fini(&locks);
+    buf_fini(&place);
+}
+
+static struct parked_call *first_of(const struct list *calls)
+{
+    return list_empty(calls) ? NULL : LIST_FIRST(calls, struct parked_call, by_search);
+}
+
+static struct parked_call *first_old_wait(const struct resolver *r)
+{
+    struct parked_call *c = first_of(&r->calls->unsearched);
+
+    return c != NULL && r->now_ms >= c->wait_ms + DEADLOCK_AGE_MS ? c : NULL;
+}
+
+bool graph_is_due(const struct resolver *r)
+{
+    return first_old_wait(r) != NULL || !list_empty(&r->locks->starts);
+}
+
+static bool has_steps(const struct graph *g, uint64_t steps_max)
+{
+    return g->steps < steps_max && kv_took_us(&g->r->pending.view) <= g->until_us;
+}
+
+static void add_starts(struct graph *g)
+{
+    struct parked_call *c;
+
+    while (has_steps(g, DEADLOCK_SEARCH_STEPS_MAX / 4) &&
+           (c = first_old_wait(g->r)) != NULL) {
+        add_places(g, c);
+        c->is_unsearched = false;
+        c->is_blocked = true;
+        list_remove(&c->by_search);
+        list_push(&g->r->locks->starts, &c->by_search);
+    }
+}
+
+/* Each start has at least half of the steps, whatever other calls wait. */
 void graph_build(struct graph *g, struct resolver *r)
 {
-    *g = (struct graph){ .r = r };
-    add_calls(g);
-    g->calls = (void *) g->call_room.ptr;
-    g->pins = (void *) g->pin_room.ptr;
-    g->pin_count = g->pin_room.len / sizeof *g->pins;
-    for (size_t i = 0; i < g->pin_count; i++)
-        g->pins[i].path.ptr = g->text.ptr + g->pins[i].offset;
-    if (g->pin_count > 0) qsort(g->pins, g->pin_count, sizeof *g->pins, by_path);
-    for (size_t i = 0; i < g->call_count; i++) {
-        struct blocked *b = &g->calls[i];
+    struct parked_call *c;
+    size_t expanded = 0;
 
-        b->first_edge = g->edge_count;
-        b->need = 1;
-        if (g->steps < DEADLOCK_SEARCH_STEPS_MAX) add_edges(g, b);
-        b->edge_count = g->edge_count - b->first_edge;
+    *g = (struct graph){ .r = r, .until_us = kv_took_us(&r->pending.view) + DISK_US_MAX };
+    add_starts(g);
+    while (has_steps(g, DEADLOCK_SEARCH_STEPS_MAX / 2) &&
+           (c = first_of(&r->locks->starts)) != NULL) {
+        list_remove(&c->by_search);
+        (void) call_vertex(g, c);
+        while (expanded < g->vertex_count && g->steps < DEADLOCK_SEARCH_STEPS_MAX)
+            expand(g, expanded++);
     }
-    g->edges = (void *) g->edge_room.ptr;
+}
+
+void graph_search_again(struct graph *g)
+{
+    for (const struct vertex *v = g->vertices; v < g->vertices + g->vertex_count; v++) {
+        if (v->is_stuck && v->call != NULL && list_empty(&v->call->by_search))
+            call_note_wait(g->r, v->call);
+    }
 }
 
 void graph_fini(struct graph *g)
 {
-    buf_fini(&g->call_room);
-    buf_fini(&g->pin_room);
+    buf_fini(&g->vertex_room);
     buf_fini(&g->edge_room);
-    buf_fini(&g->text);
 }

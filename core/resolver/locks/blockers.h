@@ -1,45 +1,42 @@
-/* blockers.h -- the graph in which certain deadlocks are found: blocked calls, the nodes that cannot
- * go while they wait (pins), and the pins that each call waits for. */
+/* blockers.h -- the graph in which deadlocks are found. A blocked call has edges to the
+ * nodes that it waits for, and a node has edges to the calls that keep it (calls/refs.h). */
 #ifndef CORE_RESOLVER_LOCKS_BLOCKERS_H
 #define CORE_RESOLVER_LOCKS_BLOCKERS_H
 
-#include "core/resolver/calls/calls.h"
+#include "core/resolver/calls/refs.h"
 
-struct blocked {
-    struct parked_call *call;
+struct vertex {
+    struct parked_call *call; /* either this, */
+    struct ref_node *node;    /* or this */
     size_t first_edge, edge_count;
-    uint64_t need; /* it cannot proceed while the edges whose pins stay have this weight */
+    uint64_t need; /* it is stuck while its edges to stuck vertices have this weight */
     bool is_stuck;
     size_t walk; /* for the search */
     const struct edge *followed;
 };
 
-struct pinned {
-    size_t offset; /* of the path in graph.text */
-    struct bytes path;
-    size_t by;       /* the index of the blocked call */
-    uint64_t weight; /* of a semaphore's holder */
-    bool is_place;   /* in a queue */
-};
-
-/* A node. Several calls can pin one reentrant grant, and their pins are adjacent. */
 struct edge {
-    size_t first_pin, pin_count;
+    size_t to;
     uint64_t weight;
+    bool is_place; /* the node is the call's place in a queue, and not its grant */
 };
 
 struct graph {
     struct resolver *r;
-    struct blocked *calls;
-    struct pinned *pins; /* sorted by path */
+    struct vertex *vertices;
     struct edge *edges;
-    size_t call_count, pin_count, edge_count;
-    struct buf call_room, pin_room, edge_room, text;
-    uint64_t
-        steps; /* at the limit the graph lacks calls or edges, which only hides deadlocks */
+    size_t vertex_count, edge_count;
+    struct buf vertex_room, edge_room;
+    uint64_t steps, until_us;
 };
 
+/* Builds the graph of all that can be reached from the next newly blocked calls. */
 void graph_build(struct graph *g, struct resolver *r);
+/* The search was cut short, so the calls that may be stuck start another. */
+void graph_search_again(struct graph *g);
 void graph_fini(struct graph *g);
+/* Whether graph_build() has a call to start from. */
+bool graph_is_due(const struct resolver *r);
+bool call_holds_grants(const struct parked_call *c);
 
 #endif

@@ -10,7 +10,7 @@ void deadlock_add_step(struct deadlock_row *row, uint64_t session, struct bytes 
     row->length++;
 }
 
-void deadlock_store(struct deadlock *d, const struct deadlock_row *row, uint64_t id)
+void deadlock_store(struct deadlock *d, const struct deadlock_row *row)
 {
     buf_clear(&d->paths);
     for (uint32_t i = 0; i < deadlock_step_count(row); i++)
@@ -20,19 +20,14 @@ void deadlock_store(struct deadlock *d, const struct deadlock_row *row, uint64_t
     d->row = *row;
     for (uint32_t i = 0; i < deadlock_step_count(row); i++)
         d->row.steps[i].path = read_bytes(&paths, SIZE_MAX);
-    d->id = id;
     d->is_taken = false;
 }
 
 void deadlocks_clear(struct locks *all)
 {
-    for (size_t i = 0; i < DEADLOCKS_KEPT; i++) {
-        buf_fini(&all->certain[i].paths);
-        buf_fini(&all->possible[i].paths);
-    }
-    all->certain_count = all->possible_count = 0;
-    all->totals.possible_deadlocks = 0;
-    all->certain_due_ms = all->possible_due_ms = 0;
+    for (size_t i = 0; i < DEADLOCKS_KEPT; i++) buf_fini(&all->deadlocks[i].paths);
+    all->deadlock_count = 0;
+    all->search_due_ms = 0;
 }
 
 static bool may_use(const struct recipe_viewer *viewer, struct bytes recipe,
@@ -86,22 +81,15 @@ void deadlock_put_text(const struct deadlock_row *row, struct buf *out)
         buf_printf(out, ", and so on for %" PRIu32 " more locks", row->length - i);
 }
 
-static struct deadlock *find_untaken(struct deadlock *all, size_t count)
+bool resolver_take_deadlock(struct resolver *r, struct buf *text)
 {
-    for (size_t i = 0; i < count && i < DEADLOCKS_KEPT; i++) {
-        if (!all[i].is_taken) return &all[i];
+    for (size_t i = 0; i < r->locks->deadlock_count && i < DEADLOCKS_KEPT; i++) {
+        struct deadlock *d = &r->locks->deadlocks[i];
+
+        if (d->is_taken) continue;
+        d->is_taken = true;
+        deadlock_put_text(&d->row, text);
+        return true;
     }
-    return NULL;
-}
-
-bool resolver_take_deadlock(struct resolver *r, bool *is_certain, struct buf *text)
-{
-    struct deadlock *d = find_untaken(r->locks->certain, r->locks->certain_count);
-
-    if (d == NULL) d = find_untaken(r->locks->possible, r->locks->possible_count);
-    if (d == NULL) return false;
-    d->is_taken = true;
-    *is_certain = d->row.is_certain;
-    deadlock_put_text(&d->row, text);
-    return true;
+    return false;
 }

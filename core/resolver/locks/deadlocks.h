@@ -7,18 +7,17 @@
 enum {
     DEADLOCK_AGE_MS =
         1000, /* of every call in a cycle, so that ordinary contention costs no search */
-    DEADLOCK_SEARCH_MS = 250,
-    /* A search gives up after so many steps, and a long one is followed by a longer pause. */
+    DEADLOCK_SEARCH_MS = 100,
+    /* Of one turn, which is followed by a pause in proportion. */
     DEADLOCK_SEARCH_STEPS_MAX = 200000,
-    DEADLOCK_STEPS_PER_PAUSE_MS = 100,
+    DEADLOCK_STEPS_PER_PAUSE_MS = 1000,
 };
 
-void deadlocks_break_certain(struct resolver *r, struct work_item *w); /* certain.c */
-void deadlocks_find_possible(struct resolver *r, struct work_item *w); /* possible.c */
+void deadlocks_break(struct resolver *r, struct work_item *w); /* cycles.c */
 
 /* deadlocks.c */
 void deadlock_add_step(struct deadlock_row *row, uint64_t session, struct bytes path);
-void deadlock_store(struct deadlock *d, const struct deadlock_row *row, uint64_t id);
+void deadlock_store(struct deadlock *d, const struct deadlock_row *row);
 void deadlocks_clear(struct locks *all);
 /* Replaces the paths that the viewer may not see. False if that is all of them. */
 bool deadlock_redact(const struct resolver *r, const struct recipe_viewer *viewer,

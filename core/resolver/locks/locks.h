@@ -2,7 +2,7 @@
  *
  * The leader keeps this in memory, for the grants of every function that declares one. A *lock* here is
  * the path under which such grants are made, so it may also be an election or a queue. Statistics begin
- * with the leader's term. README.md explains which deadlocks are certain. Call these functions
+ * with the leader's term. README.md has the rule for deadlocks. Call these functions
  * between requests. Pure. */
 #ifndef CORE_RESOLVER_LOCKS_LOCKS_H
 #define CORE_RESOLVER_LOCKS_LOCKS_H
@@ -48,9 +48,8 @@ struct lock_row {
 };
 
 enum { DEADLOCK_STEPS_MAX = 16 };
+/* The call of the first step was failed. */
 struct deadlock_row {
-    bool
-        is_certain; /* the call of the first step was failed. Otherwise the cycle still exists */
     int64_t since_ms;
     uint32_t length; /* of the whole cycle; `steps` has the first DEADLOCK_STEPS_MAX */
     struct deadlock_step {
@@ -91,15 +90,14 @@ struct lock_times {
 };
 struct lock_totals {
     struct lock_times wait[LOCK_KINDS], hold[LOCK_KINDS];
-    uint64_t deadlocks;          /* calls that were failed */
-    uint64_t possible_deadlocks; /* now */
+    uint64_t deadlocks; /* calls that were failed */
 };
 /* Since the server started. */
 const struct lock_totals *resolver_lock_totals(const struct resolver *r);
 const char *lock_kind_name(size_t kind);
 
 /* Appends the description of a deadlock that was not taken before; false if there is none. */
-bool resolver_take_deadlock(struct resolver *r, bool *is_certain, struct buf *text);
+bool resolver_take_deadlock(struct resolver *r, struct buf *text);
 /* Appends "session 1 waits for /a, held by session 2, which waits for /b, held by session 1". */
 void deadlock_put_text(const struct deadlock_row *row, struct buf *out);
 

@@ -320,13 +320,14 @@ static void report_locks(struct lock_report *p)
     buf_fini(&p->best);
 }
 
-static void report_deadlocks(struct lock_report *p, const struct deadlock *all,
-                             size_t count)
+static void report_deadlocks(struct lock_report *p)
 {
+    const struct locks *all = p->r->locks;
     const struct lock_query *q = p->query;
 
-    for (size_t i = 0; i < count && i < DEADLOCKS_KEPT && q->deadlock != NULL; i++) {
-        struct deadlock_row row = all[i].row;
+    for (size_t i = 0; i < all->deadlock_count && i < DEADLOCKS_KEPT && q->deadlock != NULL;
+         i++) {
+        struct deadlock_row row = all->deadlocks[i].row;
         bool has_path = false, has_session = q->session == 0;
 
         for (uint32_t at = 0; at < deadlock_step_count(&row); at++) {
@@ -356,8 +357,7 @@ struct lock_summary resolver_list_locks(struct resolver *r, const struct lock_qu
                 (query->path.len > 0 && viewer_sees_lock(r, query->viewer, query->path));
     s.count = p.count;
     s.work = p.work + p.delays.holders_visited;
-    report_deadlocks(&p, all->possible, all->possible_count);
-    report_deadlocks(&p, all->certain, all->certain_count);
+    report_deadlocks(&p);
     if (r->started) locks_trim(r);
     else locks_clear(r); /* nothing keeps a follower's table up to date */
     return s;

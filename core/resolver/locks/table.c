@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
+#include "core/resolver/locks/blockers.h"
 #include "core/resolver/locks/deadlocks.h"
 #include "core/resolver/locks/fields.h"
 #include "core/resolver/locks/layouts.h"
@@ -32,8 +33,8 @@ struct locks *locks_new(void)
     list_init(&all->idle[false]);
     list_init(&all->idle[true]);
     work_init(&all->load, locks_load_some);
-    work_init(&all->certain_search, deadlocks_break_certain);
-    work_init(&all->possible_search, deadlocks_find_possible);
+    list_init(&all->starts);
+    work_init(&all->search, deadlocks_break);
     return all;
 }
 
@@ -50,11 +51,8 @@ void locks_poll(struct resolver *r)
 
     if (all->since_ms == 0) all->since_ms = r->wall_ms;
     if (!all->is_loaded) work_add(r, &all->load, NULL, WORK_SYSTEM);
-    if (r->calls->count == 0 && all->possible_count == 0) return;
-    if (r->now_ms >= all->certain_due_ms)
-        work_add(r, &all->certain_search, NULL, WORK_SYSTEM);
-    if (r->now_ms >= all->possible_due_ms)
-        work_add(r, &all->possible_search, NULL, WORK_SYSTEM);
+    if (r->now_ms >= all->search_due_ms && graph_is_due(r))
+        work_add(r, &all->search, NULL, WORK_SYSTEM);
 }
 
 /* --- locks --- */
@@ -343,8 +341,7 @@ void locks_clear(struct resolver *r)
     drop_idle(all, true, 0);
     deadlocks_clear(all);
     work_remove(&all->load);
-    work_remove(&all->certain_search);
-    work_remove(&all->possible_search);
+    work_remove(&all->search);
     buf_fini(&all->load_key);
     all->is_loaded = all->has_overflowed = false;
     all->since_ms = 0;

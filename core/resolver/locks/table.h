@@ -13,7 +13,7 @@ enum {
         64 << 20, 1 << 20), /* about 150,000 held locks; further ones are not listed */
     /* Idle locks that had a waiter, and as many others, which therefore cannot displace them. */
     LOCKS_IDLE_MAX = LIMIT(1024, 16),
-    DEADLOCKS_KEPT = 16, /* of certain ones, and of possible ones */
+    DEADLOCKS_KEPT = 16,
 };
 
 struct known_lock {
@@ -42,7 +42,6 @@ struct known_grant {
 struct deadlock {
     struct deadlock_row row; /* its paths are in `paths` */
     struct buf paths;
-    uint64_t id; /* the `order` of its youngest call */
     bool is_taken;
 };
 
@@ -55,10 +54,11 @@ struct locks {
     struct buf load_key; /* the last one that was visited */
     int64_t since_ms;
     uint64_t visits;
-    struct work_item load, certain_search, possible_search;
-    uint64_t certain_due_ms, possible_due_ms;
-    struct deadlock certain[DEADLOCKS_KEPT], possible[DEADLOCKS_KEPT];
-    size_t certain_count, possible_count; /* `certain` is a ring */
+    struct work_item load, search;
+    struct list starts; /* the newly blocked calls, from which the search continues */
+    uint64_t search_due_ms;
+    struct deadlock deadlocks[DEADLOCKS_KEPT]; /* a ring */
+    size_t deadlock_count;
     struct lock_totals totals;
 };
 

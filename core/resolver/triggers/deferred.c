@@ -95,6 +95,20 @@ static void encode_trigger(struct resolver *r, struct buf *entry, const struct b
     buf_put_bytes(entry, event->before);
 }
 
+/* A `cancel` has no guards, and a call may have more of them than release 0.5.0 decodes. */
+static void put_without_guards(struct buf *entry, struct bytes request)
+{
+    struct buf bare = { 0 };
+    struct request q;
+
+    CHECK(request_decode(request, &q) == 0);
+    q.wants_count = 0;
+    q.wants.len = 0;
+    request_encode(&bare, &q);
+    buf_put_bytes(entry, buf_bytes(&bare));
+    buf_fini(&bare);
+}
+
 void deferred_encode_cancel(struct buf *entry, const struct asker *a, struct bytes request)
 {
     buf_put_u8(entry, DEFERRED_CANCEL);
@@ -102,7 +116,7 @@ void deferred_encode_cancel(struct buf *entry, const struct asker *a, struct byt
     buf_put_uint(entry, a->seq);
     buf_put_uint(entry, a->by);
     buf_put_uint(entry, a->began);
-    buf_put_bytes(entry, request);
+    put_without_guards(entry, request);
     buf_put_u8(entry, 0); /* makes release 0.4.0 check the caller's permissions too */
 }
 
@@ -131,6 +145,8 @@ static bool decode_cancel(struct reader *entry, struct deferred *d)
     d->asker.by = read_uint(entry);
     d->asker.began = read_uint(entry);
     d->request = read_bytes(entry, SIZE_MAX);
+    if (reader_left(entry) > 1)
+        d->released = bytes_of(entry->at + 1, reader_left(entry) - 1);
     return !entry->bad && request_decode(d->request, &q) == 0 && q.kind == REQUEST_CALL;
 }
 

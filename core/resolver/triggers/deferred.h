@@ -26,6 +26,7 @@ struct deferred {
     struct script_event event;
     struct asker asker; /* of a `cancel` */
     struct bytes request;
+    struct bytes released; /* only in a call's record */
 };
 
 void deferred_encode_cancel(struct buf *entry, const struct asker *a, struct bytes request);

@@ -55,7 +55,7 @@ struct resolver_hooks {
     /* Resolves a held request whose turn has come. Returns 0, or why it was not taken. */
     int (*resolve)(struct resolver *r, const struct asker *a, const struct request *q,
                    struct bytes request);
-    /* Every want of a call is a guard that passes. Otherwise the call is rejected. */
+    /* The conditions of a call pass. Otherwise the call is rejected. */
     bool (*guards_pass)(struct resolver *r, const struct asker *a, const struct request *q);
     /* A function that declares a grant has committed its result, which is in r->out. */
     void (*granted)(struct resolver *r, const struct parked_call *c,

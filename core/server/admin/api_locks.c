@@ -150,7 +150,6 @@ static void put_deadlock(void *ctx, const struct deadlock_row *row)
     struct buf *out = list->out;
 
     api_list_row_begin(list);
-    json_bool(out, "certain", row->is_certain);
     json_number(out, "since_ms", row->since_ms);
     json_number(out, "length", row->length);
     json_key(out, "steps");

@@ -132,9 +132,6 @@
     M(HISTOGRAM, lock_hold_seconds, "kind",                                                \
       "Time for which grants were held, if they ended at this leader.")                    \
     M(COUNTER, deadlocks, "", "Calls that this server has failed with `deadlock`.")        \
-    M(GAUGE, possible_deadlocks, "",                                                       \
-      "Cycles of sessions that wait for each other's locks, in which no call is failed. "  \
-      "`tidelock locks` shows them. Always 0 on followers.")                               \
     M(GAUGE, clock_offset_seconds, "",                                                     \
       "How far this machine's clock is ahead of the other servers' clocks. Negative if "   \
       "it is behind.")                                                                     \

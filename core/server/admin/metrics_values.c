@@ -479,8 +479,6 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put_lock_times(o, lock_totals(a)->hold);
     case METRIC_deadlocks:
         return put(o, lock_totals(a)->deadlocks);
-    case METRIC_possible_deadlocks:
-        return put(o, lock_totals(a)->possible_deadlocks);
     case METRIC_clock_offset_seconds:
         return metrics_put(o, (double) clock_faults().off_ms / 1000, NULL);
     case METRIC_has_backup:

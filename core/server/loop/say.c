@@ -46,14 +46,12 @@ void say_timer_failures(struct resolver *resolver)
 void say_deadlocks(struct resolver *resolver)
 {
     struct buf cycle = { 0 };
-    bool is_certain;
 
-    if (!resolver_take_deadlock(resolver, &is_certain, &cycle)) return; /* one line in each tick */
+    if (!resolver_take_deadlock(resolver, &cycle)) return; /* one line in each tick */
     for (size_t i = 0; i < cycle.len; i++) {
         if (cycle.ptr[i] == '"') cycle.ptr[i] = '\''; /* a path must not end the field */
     }
-    log_line(LOG_WARN, "recipes", "msg=\"%s\" cycle=\"%s\"",
-             is_certain ? "failed a call to end a deadlock" : "possible deadlock",
+    log_line(LOG_WARN, "recipes", "msg=\"failed a call to end a deadlock\" cycle=\"%s\"",
              escape_text(buf_bytes(&cycle)).text);
     buf_fini(&cycle);
 }

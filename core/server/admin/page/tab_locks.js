@@ -27,10 +27,8 @@ function cycle(l, d) {
 /** @type {() => Promise<Content>} */
 async function deadlocks() {
   const l = await list('deadlocks', 'deadlocks');
-  return [pagedTable(l, ['/state', '/cycle', '#found'], d => [
-    d.certain ? 'resolved: the first call was failed' : el('span', { class: 'bad' }, 'possible: the cycle still exists'), cycle(l, d), ago(l, d.since_ms)],
-  'This leader has found none.'),
-  l.rows.length < DEADLOCKS_KEPT ? '' : el('p', { class: 'warn' }, 'The leader keeps only ' + DEADLOCKS_KEPT + ' of each state, so there may be more.')];
+  return [pagedTable(l, ['/cycle, whose first call was failed', '#found'], d => [cycle(l, d), ago(l, d.since_ms)], 'This leader has found none.'),
+  l.rows.length < DEADLOCKS_KEPT ? '' : el('p', { class: 'warn' }, 'The leader keeps only ' + DEADLOCKS_KEPT + ', so there may be more.')];
 }
 
 /** @type {() => Promise<Content>} */

@@ -106,7 +106,7 @@ static void put_deadlock(void *ctx, const struct deadlock_row *row)
     deadlock_put_text(row, &text);
     a->deadlocks.count++;
     pack_map(out, 4);
-    put_bool(out, "certain", row->is_certain);
+    put_bool(out, "certain", true);
     put_int(out, "since_ms", row->since_ms);
     put_text(out, "text", buf_bytes(&text));
     put_list(out, "cycle", &cycle);

@@ -15,6 +15,8 @@
 
 struct requests { /* scratch space, initially zeroed */
     struct buf wants, args;
+    enum guard_role role;  /* of the last guard in `wants` */
+    uint32_t grants_count; /* the wants for the options `fence` and `holding` */
 };
 void requests_fini(struct requests *q);
 

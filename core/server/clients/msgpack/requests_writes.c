@@ -1,8 +1,14 @@
 /* requests_writes.c -- builds the jobs for single-operation writes, and the parts that
  * all writes share. */
+#include <stdlib.h>
+
 #include "core/resolver/txn/rejected_request.h"
+#include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/tree/tx.h"
+
+/* In `fence` and `holding`. The leader checks them in one step. */
+enum { GRANTS_MAX = 15000 };
 
 /* --- options of all writes --- */
 
@@ -38,55 +44,79 @@ void write_put_want(struct requests *q, struct request *r, const struct want *w)
     r->wants_count++;
 }
 
-static bool put_guard(struct requests *q, struct request *r, const msgpack_object *pair)
+static bool read_cluster_id(struct bytes hex, uint64_t *id)
 {
-    if (pair->type != MSGPACK_OBJECT_ARRAY || pair->via.array.size != 2) return false;
-    const msgpack_object *path = &pair->via.array.ptr[0], *token = &pair->via.array.ptr[1];
-    if (!rpc_is_text(path)) return false;
-    if (token->type != MSGPACK_OBJECT_POSITIVE_INTEGER) return false;
-    write_put_want(q, r,
-                   &(struct want){ .kind = WANT_GUARD,
-                                   .path = rpc_bytes(path),
-                                   .token = token->via.u64 });
-    return true;
+    char text[2 * sizeof *id + 1] = "";
+
+    if (hex.len == 0 || hex.len >= sizeof text) return false;
+    memcpy(text, hex.ptr, hex.len);
+    *id = strtoull(text, NULL, 16);
+    return strspn(text, "0123456789abcdefABCDEF") == hex.len;
 }
 
-/* A guard is one pair, or a list of pairs. */
-static int read_guards(struct requests *q, struct rpc_values *v,
-                       const struct rpc_write_options *o, struct request *r, struct job *j)
+/* In doubt, the guard applies. */
+static bool is_other_cluster(const struct job *j, uint64_t id)
 {
-    const struct rpc_value *guard = &o->guard, *alive = &o->alive;
-    bool sound = true;
+    const uint64_t own = driver_queries(j->conn->service->driver)->machine->level.founding;
 
-    if (alive->given) {
-        write_put_want(q, r, &(struct want){ .kind = WANT_ALIVE, .token = alive->number });
-        j->guards = r->wants_count;
-    }
-    if (!guard->given) return 0;
-    if (guard->any->type == MSGPACK_OBJECT_ARRAY) {
-        const msgpack_object_array *list = &guard->any->via.array;
-        bool one = list->size == 2 && rpc_is_text(&list->ptr[0]);
-        for (uint32_t i = 0; !one && sound && i < list->size; i++) {
-            sound = put_guard(q, r, &list->ptr[i]);
+    return id != 0 && own != 0 && id != own;
+}
+
+/* Only a call has sections. For any other write, every guard is a condition. */
+static void begin_section(struct requests *q, struct request *r, enum guard_role role)
+{
+    const struct want separator = { .kind = WANT_GUARD, .path = BYTES_LIT("/") };
+
+    for (; r->kind == REQUEST_CALL && q->role < role; q->role++)
+        write_put_want(q, r, &separator);
+}
+
+static int put_guards(struct requests *q, struct rpc_values *v,
+                      const struct rpc_value *list, enum guard_role role, struct request *r,
+                      const struct job *j)
+{
+    for (uint32_t i = 0; list->given && i < list->any->via.array.size; i++) {
+        const msgpack_object_array *entry = &list->any->via.array.ptr[i].via.array;
+        const struct want w = { .kind = WANT_GUARD,
+                                .path = rpc_bytes(&entry->ptr[0]),
+                                .token = entry->ptr[1].via.u64 };
+        uint64_t cluster = 0;
+
+        if (entry->size > 2 && !read_cluster_id(rpc_bytes(&entry->ptr[2]), &cluster)) {
+            return requests_refuse(v, ERR_BAD_OPTION,
+                                   "the third element of a guard must be a cluster ID in "
+                                   "hexadecimal");
         }
-        if (one) sound = put_guard(q, r, guard->any);
-    } else {
-        sound = false;
+        if (want_is_separator(&w)) {
+            begin_section(q, r, GUARD_HELD_CONDITION);
+        } else if (cluster == 0 || !is_other_cluster(j, cluster)) {
+            begin_section(q, r, role);
+            write_put_want(q, r, &w);
+        }
     }
-    j->guards = r->wants_count;
-    return sound ? 0
-                 : requests_refuse(
-                       v, ERR_BAD_OPTION,
-                       "`guard` must be a [path, token] pair or a list of such pairs");
+    return 0;
 }
 
 int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write_options *o,
                 struct request *r, struct job *j)
 {
-    buf_clear(&q->wants);
-    j->abandons = o->abandon.number != 0;
     int code = read_session(v, o, r);
-    return code != 0 ? code : read_guards(q, v, o, r, j);
+
+    buf_clear(&q->wants);
+    q->role = GUARD_CONDITION;
+    j->abandons = o->abandon.number != 0;
+    if (o->alive.given)
+        write_put_want(q, r,
+                       &(struct want){ .kind = WANT_ALIVE, .token = o->alive.number });
+    if (code == 0) code = put_guards(q, v, &o->guard, GUARD_CONDITION, r, j);
+    const uint32_t conditions = r->wants_count;
+
+    if (code == 0 && r->kind == REQUEST_CALL)
+        code = put_guards(q, v, &v->CALL.holding, GUARD_HOLDING, r, j);
+    if (code == 0) code = put_guards(q, v, &o->fence, GUARD_FENCE, r, j);
+    q->grants_count = r->wants_count - conditions;
+    j->guards = r->wants_count;
+    return code;
 }
 
 /* Replaces the request's operations with a guard that always fails, so that the request can
@@ -95,7 +125,7 @@ int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write
 static void abandon(struct requests *q, struct request *r, struct job *j)
 {
     buf_clear(&q->wants);
-    r->wants_count = 0;
+    r->wants_count = q->grants_count = 0;
     r->single = false;
     write_put_want(q, r, &(struct want){ .kind = WANT_ALIVE, .token = ABANDON_SESSION });
     j->guards = r->wants_count;
@@ -105,7 +135,13 @@ int write_end(struct requests *q, struct rpc_values *v, struct request *r, struc
 {
     if (j->abandons) abandon(q, r, j);
     static_assert(MULTI_OPS_MAX == 1024, "the message says so");
-    if (r->wants_count > MULTI_OPS_MAX)
+    static_assert(GRANTS_MAX == 15000 && GRANTS_MAX + MULTI_OPS_MAX <= REQUEST_WANTS_MAX,
+                  "likewise");
+    if (q->grants_count > GRANTS_MAX + (r->kind == REQUEST_CALL ? GUARD_FENCE : 0))
+        return requests_refuse(v, ERR_TOO_LARGE,
+                               "a write can depend on at most 15000 grants, and this "
+                               "client holds more: give the write its own guard");
+    if (r->wants_count - q->grants_count > MULTI_OPS_MAX)
         return requests_refuse(
             v, ERR_TOO_LARGE,
             "a request is limited to 1024 operations, including its guards: split it");
