@@ -111,17 +111,15 @@ def locks_and_why_show_the_lock_delay_of_a_semaphore_and_a_partition() -> None:
 
 
 @rule
-def a_cycle_of_plain_sessions_is_reported_and_nobody_is_failed() -> None:
-    pair = [named("pair@w1:%d" % i, cluster.addresses[i]) for i in range(2)]
-    for i, session in enumerate(pair):
-        session.write("call", "lock.acquire", {"path": "/cycle/%d" % i})
-    for i, session in enumerate(pair):
-        wait_in(session, "/cycle/%d" % (1 - i))
-    wait_for(lambda: "possible deadlock" in command("locks", "/cycle").stdout, "locks reports it")
-    assert "possible deadlock: session" in command("doctor").stdout
-    same([each["waiter_count"] for each in listed("/cycle")["locks"]], [1, 1], "both still wait")
-    same(command("session", "end", str(pair[0].id)).returncode, 0, "session end")
-    wait_for(lambda: not listed("/cycle")["deadlocks"], "the report ends")
+def locks_shows_a_deadlock() -> None:
+    session = named("nested@w1:1", cluster.addresses[0])
+    held = session.write("call", "lock.acquire", {"path": "/cycle"})["value"]
+    session.seq += 1
+    error = refusal(session.connection, "call", "lock.acquire", {"path": "/cycle"},
+                    session=session.id, seq=session.seq, holding=[[held["path"], held["token"]]])
+    same(error, "deadlock", "the error")
+    assert "failing the first call: session %d waits for /cycle" % session.id \
+        in command("locks", "/cycle").stdout
 
 
 @rule

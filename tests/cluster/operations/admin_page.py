@@ -97,11 +97,15 @@ def a_lock_is_found_among_many_ephemeral_nodes() -> None:
 @rule
 def a_deadlock_is_shown_with_its_cycle() -> None:
     one, two = client("one"), client("two")
-    one.write("call", "lock.acquire", {"path": "/cycle/a"})
-    two.write("call", "lock.acquire", {"path": "/cycle/b"})
-    request_lock(one, "/cycle/b")
-    request_lock(two, "/cycle/a")
-    show("locks", "possible: the cycle still exists", "/cycle/a lock waits",
+    pairs = ((two, "/cycle/b", "/cycle/a"), (one, "/cycle/a", "/cycle/b"))
+    held = [each.write("call", "lock.acquire", {"path": own})["value"] for each, own, _ in pairs]
+    for (each, _, other), grant in zip(pairs, held):
+        each.seq += 1
+        each.connection.send("call", "lock.acquire", {"path": other}, session=each.id,
+                             seq=each.seq, holding=[[grant["path"], grant["token"]]])
+        wait_for(lambda: each.insist("query", "lock.state", {"path": other})["value"]["waiting"]
+                 or each is one, "the older call waits")
+    show("locks", "/cycle/a lock waits",
          "session %d (one) waits for /cycle/b, held by session %d (two)" % (one.id, two.id))
     kept.extend([one, two])
 

@@ -6,7 +6,7 @@
  *         after another ended has a higher (read: no lower) zxid
  *     A4  a session expires only after its client's deadline, and later by as long as the
  *         leader that ends it did not run: it may have been asked in time
- *     A5  a lock's tokens rise, and a guarded write of a holder that lost it is refused */
+ *     A5  a lock's tokens rise, and a guarded write or a fenced call of a former holder fails */
 #include <stdio.h>
 
 #include "core/base/check.h"

@@ -62,6 +62,21 @@ static void put_unlock_args(struct buf *args, uint64_t token)
     buf_put(args, number, sizeof number);
 }
 
+/* The call lists the lock in its fence, after the separators of the earlier sections. */
+static void put_fenced_call(const struct ask *a, const char *data, struct request *r,
+                            struct buf *wants, struct buf *args)
+{
+    for (int i = 0; i < GUARD_FENCE; i++) put_want(wants, WANT_GUARD, "/", NULL, 0);
+    put_want(wants, WANT_GUARD, "/lock/holder", NULL, a->token);
+    buf_put_u8(args, (uint8_t) (0xa0 | strlen(data)));
+    buf_put_text(args, data);
+    r->kind = REQUEST_CALL;
+    r->wants_count = GUARD_FENCE + 1;
+    r->recipe = BYTES_LIT("sim");
+    r->function = BYTES_LIT("book");
+    r->args = buf_bytes(args);
+}
+
 static void encode(struct client *c, const struct ask *a, struct buf *out)
 {
     struct request r = { .session = c->session, .seq = a->seq, .ack = c->ack };
@@ -118,6 +133,10 @@ static void encode(struct client *c, const struct ask *a, struct buf *out)
         put_want(&wants, WANT_SET, "/anon", data, 0);
         break;
     case GUARDED:
+        if (a->key % 2 == 1) {
+            put_fenced_call(a, data, &r, &wants, &args);
+            break;
+        }
         put_want(&wants, WANT_GUARD, "/lock/holder", NULL, a->token);
         put_want(&wants, WANT_SET, "/key/ledger", data, 0);
         r.wants_count = 2;

@@ -6,7 +6,8 @@
 #include "tests/sim/clients/values.h"
 
 const char values_recipe[] =
-    "return { zxid = function(tx, path) return tx:stat(path).mzxid end }";
+    "return { zxid = function(tx, path) return tx:stat(path).mzxid end,\n"
+    "         book = function(tx, data) tx:set('/key/ledger', data) end }";
 
 /* The MessagePack number at the front of `v`. */
 static uint64_t number_at(struct bytes v)

@@ -26,11 +26,11 @@ enum limit {
     TIMEOUT,
     MAX_HOLD,
     CANCEL
-}; /* CANCEL: a limit that only the client knows */
+}; /* CANCEL: a limit that only the client knows, which therefore opts out */
 
 static const char SOURCE[] =
     "local m = { about = { acquire = { grant = {} }, either = { grant = {} },\n"
-    "  mailbox = { grant = {} }, gate = { grant = {} } } }\n"
+    "  mailbox = {}, gate = { grant = {} } } }\n"
     "function m.acquire(tx, a)\n"
     "  local mine, wait = tx:take_turn(a.path, a.path .. '/owner')\n"
     "  return mine and tx:grant(a.path .. '/owner') or wait end\n"
@@ -40,7 +40,7 @@ static const char SOURCE[] =
     "  return tx:grant(tx:exists(x) and y or x) end\n"
     "function m.mailbox(tx, a)\n"
     "  if tx:get('/own/0/owner') ~= 'go' then return tx:wait('/own/0/owner') end\n"
-    "  return tx:grant(a.path) end\n"
+    "  return true end\n"
     "function m.gate(tx, a)\n"
     "  if tx:exists('/open') then return tx:grant(a.path) end\n"
     "  return tx:wait_gone(tx:enter('/gate')) end\n"
@@ -66,7 +66,6 @@ struct outcome {
     bool is_stuck[THREADS], is_any_stuck;
     int first_victim;
     uint64_t longest_quiet_ms; /* before a failure */
-    uint64_t possible;
 };
 
 static struct rig g;
@@ -140,11 +139,11 @@ static void put_guard(struct thread *t, struct bytes path, uint64_t token)
     t->call.wants_count++;
 }
 
-/* Both runs have the guards, and only one has the guard of the root. */
+/* One run has the grants as plain guards, and the other as `holding`. */
 static void put_guards(struct thread *t, bool tells)
 {
     buf_clear(&t->wants);
-    if (tells) put_guard(t, BYTES_LIT("/"), 0);
+    for (int i = 0; tells && i < GUARD_HOLDING; i++) put_guard(t, BYTES_LIT("/"), 0);
     for (size_t i = 0; i < t->held; i++) {
         const struct bytes grant = buf_bytes(&t->grants[i]);
         struct reader token = packed_field(grant, BYTES_LIT("token")),
@@ -330,7 +329,6 @@ static struct outcome run(uint64_t seed, bool has_limits, bool tells)
         rig_settle(&g);
     }
     if (!has_limits && !listing_is_exact()) IS(seed, 0);
-    o.possible = resolver_lock_totals(g.resolver)->possible_deadlocks;
     for (struct thread *t = threads; t < threads + THREADS; t++) {
         o.is_any_stuck |= o.is_stuck[t - threads] = !t->is_done;
         for (size_t i = 0; i < DEPTH; i++) buf_fini(&t->grants[i]);
@@ -343,7 +341,7 @@ static struct outcome run(uint64_t seed, bool has_limits, bool tells)
 
 /* Each of these is the first seed that breaks the rule, or 0. */
 struct mistakes {
-    uint64_t wrong, missed, late, unreported, imagined;
+    uint64_t wrong, missed, late;
 };
 
 static void note(uint64_t *first, bool is_mistake, uint64_t seed)
@@ -367,19 +365,15 @@ static void check_programs(bool has_limits)
              seed);
         note(&m.missed, told.is_any_stuck, seed);
         note(&m.late, !has_limits && told.longest_quiet_ms > 2000, seed);
-        note(&m.unreported, plain.is_any_stuck && plain.possible == 0, seed);
-        note(&m.imagined, !plain.is_any_stuck && plain.possible > 0, seed);
     }
     printf("# %d of %d programs have a deadlock\n", stuck, SEEDS);
     OK(stuck > SEEDS / 10 && stuck < SEEDS);
     IS(m.wrong, 0);
     IS(m.missed, 0);
     IS(m.late, 0);
-    IS(m.unreported, 0);
-    IS(m.imagined, 0);
 }
 
-static void exactly_the_calls_that_would_wait_forever_are_failed_or_reported(void)
+static void exactly_the_calls_that_would_wait_forever_are_failed(void)
 {
     check_programs(false);
 }
@@ -442,7 +436,7 @@ static void a_call_may_wait_for_the_deletion_of_its_own_place(void)
 int main(void)
 {
     host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
-    TEST(exactly_the_calls_that_would_wait_forever_are_failed_or_reported);
+    TEST(exactly_the_calls_that_would_wait_forever_are_failed);
     TEST(a_cycle_that_a_time_limit_ends_fails_nobody);
     TEST(a_call_may_wait_for_a_write_to_its_own_grant);
     TEST(a_call_may_wait_for_the_deletion_of_its_own_place);
