@@ -200,7 +200,7 @@ enum method_needs {
       "does not fire any watch.") \
     M(DELETE_TREE, "delete_tree", NODES, V(path, p), WRITES V(partly, b), \
       "{zxid, deleted, more}", \
-      "Deletes a subtree of up to 10000 nodes. If the subtree is larger, the request fails " \
+      "Deletes a subtree of up to 10000 nodes and 32 MiB. If it is larger, the request fails " \
       "with `too_large`. The result's field `deleted` is the number of deleted nodes.\n\n" \
       "To delete a larger subtree, set the option `partly`. Each request then deletes one " \
       "batch of nodes, starting with the leaves. Repeat the request until the result's field " \
@@ -326,7 +326,9 @@ enum method_needs {
       "|---|---|---|\n" \
       "| `create`, `set`, `delete` | A change. | `user`, `client` and `recipe` (empty if " \
       "unknown), `session`, `old`, `new`, `version`, `ttl`, `container`, `sequence` (the counter of a " \
-      "deleted node), and `private` if a ZooKeeper ACL protects it. |\n" \
+      "deleted node), and `private` if a ZooKeeper ACL protects it. Without the permission " \
+      "`write`, `hidden` replaces `old` and `new`. |\n" \
+      "| `thinned` | Earlier creations and deletions below a busy directory were discarded. | |\n" \
       "| `forgotten` | This change and the node's earlier ones were discarded. | |\n" \
       "| `erased` | A user erased the earlier changes. | `user`, `client`, `recipe`, `session` |\n" \
       "| `gap` | This server knows nothing about a range of transactions that ends here. | " \
@@ -336,7 +338,7 @@ enum method_needs {
       "Returns the data that a node had after the transaction `zxid`, or at `time_ms` " \
       "(milliseconds since 1970). Fails with `no_node` if the history has no such node at that " \
       "moment, with `lagged` if the value is no longer known, and with `bad_option` for a " \
-      "moment outside the cluster's life.") \
+      "moment outside the cluster's life. A past value needs the permission `write`.") \
     M(HISTORY_ERASE, "history.erase", ADMIN, V(path, p), V(recursive, b) WRITES, \
       "{zxid}", \
       "Erases the recorded changes of a node, or with `recursive` of its subtree, on every " \
