@@ -47,21 +47,21 @@ struct parked_call {
     bool recorded;         /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
-    bool wants_grant; /* its function declares one, and has not returned yet */
+    bool wants_grant;            /* its function declares one, and has not returned yet */
     bool has_unrecorded_release; /* in `released` */
     bool is_unsearched;          /* `by_search` is in calls.unsearched */
     bool is_blocked;             /* it has waited long enough to be part of a deadlock */
-    bool has_read_data;     /* in its last run, so a write may end its wait */
-    bool has_few_paths;     /* valid while it has watches */
-    bool has_record;        /* call_records.h */
-    bool knows_queues;      /* `queue_notes` is complete: queue_entries.h */
-    struct buf queue_notes; /* its notes and entries: queue_entries.c */
-    int withdrawn;          /* its result, once its cleanup has had its turn; or 0 */
-    struct buf why;         /* the message of that result; mostly empty */
-    size_t result_bytes;    /* of the result for which it awaits room; or 0 */
-    struct buf sources;     /* as in struct script_call */
-    uint32_t tries;         /* that were put off since it was woken */
-    struct work_item work;  /* pending from its wake-up until its run */
+    bool has_read_data;          /* in its last run, so a write may end its wait */
+    bool has_few_paths;          /* valid while it has watches */
+    bool has_record;             /* call_records.h */
+    bool knows_queues;           /* `queue_notes` is complete: queue_entries.h */
+    struct buf queue_notes;      /* its notes and entries: queue_entries.c */
+    int withdrawn;               /* its result, once its cleanup has had its turn; or 0 */
+    struct buf why;              /* the message of that result; mostly empty */
+    size_t result_bytes;         /* of the result for which it awaits room; or 0 */
+    struct buf sources;          /* as in struct script_call */
+    uint32_t tries;              /* that were put off since it was woken */
+    struct work_item work;       /* pending from its wake-up until its run */
     struct list by_lane;
     struct list watches;
     struct list refs; /* refs.h */
@@ -70,7 +70,7 @@ struct parked_call {
     struct list by_search; /* until the deadlock search has seen its latest wait */
     uint64_t wait_ms;      /* when that wait began */
     size_t vertex;         /* belongs to that search */
-    uint64_t wakes_seen;        /* calls.wakes when it set them */
+    uint64_t wakes_seen;   /* calls.wakes when it set them */
     struct user_usage *usage;   /* charged while it waits; may be NULL */
     struct user_usage *account; /* for its later runs, and its bytes beyond the request */
     size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */
@@ -107,7 +107,7 @@ struct calls {
     struct table by_seq; /* the calls that wait, by session and seq */
     struct list lanes_all;
     struct list unsearched; /* the calls with a new wait, the oldest first */
-    struct list helds; /* all, the oldest first */
+    struct list helds;      /* all, the oldest first */
     struct work_item timeouts, held_timeouts, late_answers, late_wakes;
     struct cleanup_retries retries;
     struct list

@@ -185,6 +185,11 @@ static uint64_t add_nodes(struct graph *g, const struct parked_call *c, struct b
     return count;
 }
 
+static bool is_upgrade(const struct request *q)
+{
+    return request_calls(q, "rwlock", "upgrade");
+}
+
 /* Returns the call's need. */
 static uint64_t add_awaited(struct graph *g, const struct parked_call *c)
 {
@@ -196,8 +201,8 @@ static uint64_t add_awaited(struct graph *g, const struct parked_call *c)
     g->steps += 1 + c->request.len / STEP_BYTES;
     if (c->until_gone.len > 0) {
         (void) add_nodes(g, c, buf_bytes(&c->until_gone), need);
-    } else if (request_calls(&q, "semaphore", "acquire")) {
-        watches_list_first(c, 1, &watched); /* the place ahead, if it has one */
+    } else if (request_calls(&q, "semaphore", "acquire") || is_upgrade(&q)) {
+        watches_list_first(c, 1, &watched); /* the place ahead, or another reader */
         (void) add_nodes(g, c, buf_bytes(&watched), need);
     } else if (known_need == 0 && (c->wants_grant || !c->has_read_data)) {
         watches_list(c, &watched);
@@ -246,12 +251,17 @@ static void add_places(struct graph *g, struct parked_call *c)
 
     wait_put_locks(g->r, c, &q, &locks);
     for (struct reader each = reader_of(buf_bytes(&locks)); reader_left(&each) > 0;) {
+        const struct bytes lock = read_bytes(&each, SIZE_MAX);
+
         g->steps += READ_STEPS;
-        if (!wait_find_note(g->r, c, read_bytes(&each, SIZE_MAX), &n) || n.data.len < 2 ||
-            path_check(n.data) != 0)
-            continue;
         buf_clear(&place);
-        buf_put_bytes_raw(&place, n.data);
+        if (is_upgrade(&q)) { /* it waits ahead of the queue */
+            buf_put_bytes_raw(&place, lock);
+            buf_put_text(&place, "/upgrade");
+        } else if (wait_find_note(g->r, c, lock, &n)) {
+            buf_put_bytes_raw(&place, n.data);
+        }
+        if (place.len < 2 || path_check(buf_bytes(&place)) != 0) continue;
         if (read_node(g, buf_bytes(&place), &n) && n.owner == c->asker.session)
             refs_add_place(g->r, c, buf_bytes(&place), &n);
     }

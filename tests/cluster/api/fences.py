@@ -151,6 +151,17 @@ def a_queued_call_without_grants_is_a_link_and_never_fails():
 
 
 @rule
+def a_waiting_upgrade_is_a_link():
+    one, two, upgrader = client(), client(), client()
+    read, table = take(one, "/up", "rwlock.read"), take(two, "/up-table")
+    own = take(upgrader, "/up", "rwlock.read")
+    wait(one, "lock.acquire", {"path": "/up-table"}, holding=[read])
+    wait(upgrader, "rwlock.upgrade", {"path": own[0], "token": own[1]})
+    same(attempt(two, "call", "rwlock.read", {"path": "/up"}, holding=[table]), "deadlock",
+         "the youngest")
+
+
+@rule
 def a_cycle_may_name_the_grants_of_other_sessions_and_wait_with_a_bare_wait():
     outer, one, two = client(), client(), client()
     a, b = take(outer, "/own/a", "my.acquire"), take(outer, "/own/b", "my.acquire")
