@@ -20,7 +20,8 @@ void guards_put_line(struct buf *lines, const struct remote *remote, struct byte
                      uint64_t token)
 {
     buf_printf(lines, "%s%" PRIx64 " %" PRIu64 " %.*s", lines->len > 0 ? "\n" : "",
-               client_core_server(remote->connection.core).founding, token, (int) path.len, (const char *) path.ptr);
+               client_core_server(remote->connection.core).founding, token, (int) path.len,
+               (const char *) path.ptr);
 }
 
 static int add_inherited(struct guard_entries *list, struct remote *remote)
@@ -36,7 +37,8 @@ int guards_pack_option(const struct options *o, struct remote *remote, struct bu
 {
     struct guard_entries list = { 0 };
 
-    for (size_t i = 0; i < o->guards_count; i++) guard_entries_add(&list, o->guards[i].path, o->guards[i].token);
+    for (size_t i = 0; i < o->guards_count; i++)
+        guard_entries_add(&list, o->guards[i].path, o->guards[i].token);
     const int code = o->is_unguarded ? 0 : add_inherited(&list, remote);
 
     *options_count += guard_entries_take(&list, "guard", options);

@@ -18,6 +18,7 @@ void guards_put_line(struct buf *lines, const struct remote *remote, struct byte
 int guards_pack_option(const struct options *o, struct remote *remote, struct buf *options,
                        uint32_t *options_count);
 /* The same for the option `holding` of a wait, so that the servers can detect a deadlock. */
-int guards_pack_holding(struct remote *remote, struct buf *options, uint32_t *options_count);
+int guards_pack_holding(struct remote *remote, struct buf *options,
+                        uint32_t *options_count);
 
 #endif

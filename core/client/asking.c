@@ -55,9 +55,12 @@ static void settle_grant(struct asking *a, struct answer *answer,
     if (a->grant.function->note_result == NULL) return;
     call_params_read(&p, METHOD_CALL, buf_bytes(&a->params));
     if (answer->result.code == 0) {
-        a->grant.function->note_result(a->client, &p, rpc_member(result, "value"), a->began_ms);
-    } else if (a->role == GRANT_END && answer->result.code != ERR_SESSION_EXPIRED) { /* it may live on */
-        hold_set_fence(a->client, hold_find(a->client, rpc_uint(call_argument(&p, "token"), 0)), true);
+        a->grant.function->note_result(a->client, &p, rpc_member(result, "value"),
+                                       a->began_ms);
+    } else if (a->role == GRANT_END &&
+               answer->result.code != ERR_SESSION_EXPIRED) { /* it may live on */
+        hold_set_fence(a->client,
+                       hold_find(a->client, rpc_uint(call_argument(&p, "token"), 0)), true);
     }
     call_params_fini(&p);
 }

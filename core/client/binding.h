@@ -6,9 +6,9 @@
 
 /* The grants that enclose a call, together with its explicit guard. */
 struct guard_context {
-    tl_guard guard;        /* private */
-    const char *lines;     /* as in protocol/guard_lines.h */
-    bool is_own;           /* one is of this client, so its other grants do not fence the call */
+    tl_guard guard;    /* private */
+    const char *lines; /* as in protocol/guard_lines.h */
+    bool is_own; /* one is of this client, so its other grants do not fence the call */
     const tl_guard *given; /* may be NULL */
 };
 

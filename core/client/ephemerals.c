@@ -30,7 +30,8 @@ static struct ephemeral *take(struct ephemeral_set *set, struct ephemeral *e)
 static struct ephemeral *find(const struct ephemeral_set *set, struct bytes path)
 {
     if (set->by_path.count == 0) return NULL;
-    for (struct table_link *at = table_chain(&set->by_path, hash_bytes(path, 0)); at != NULL; at = at->next) {
+    for (struct table_link *at = table_chain(&set->by_path, hash_bytes(path, 0));
+         at != NULL; at = at->next) {
         struct ephemeral *e = CONTAINER_OF(at, struct ephemeral, by_path);
 
         if (bytes_equal(bytes_of(e->path, e->len), path)) return e;
@@ -59,7 +60,8 @@ static void remember(tl_client *c, struct bytes requested, const msgpack_object 
     add(&c->ephemerals, e);
 }
 
-void ephemerals_created(tl_client *c, enum method method, struct bytes params, const msgpack_object *result)
+void ephemerals_created(tl_client *c, enum method method, struct bytes params,
+                        const msgpack_object *result)
 {
     const msgpack_object *op;
     struct call_params p;
@@ -68,7 +70,8 @@ void ephemerals_created(tl_client *c, enum method method, struct bytes params, c
     if (method == METHOD_CREATE) remember(c, p.path, result);
     for (uint32_t i = 0; (op = call_element(&p.function.data, i)) != NULL; i++) {
         if (!rpc_is_true(rpc_member(call_element(op, 3), "ephemeral"))) continue;
-        remember(c, rpc_bytes(call_element(op, 1)), call_element(rpc_member(result, "results"), i));
+        remember(c, rpc_bytes(call_element(op, 1)),
+                 call_element(rpc_member(result, "results"), i));
     }
     call_params_fini(&p);
     client_core_report_deletions(c->core);
@@ -82,7 +85,8 @@ void ephemerals_forget(tl_client *c, struct bytes path)
 void ephemerals_expire(tl_client *c)
 {
     while (!list_empty(&c->ephemerals.all)) {
-        struct ephemeral *e = take(&c->ephemerals, LIST_FIRST(&c->ephemerals.all, struct ephemeral, link));
+        struct ephemeral *e =
+            take(&c->ephemerals, LIST_FIRST(&c->ephemerals.all, struct ephemeral, link));
 
         e->len = e->requested_len;
         forget(&c->lost_ephemerals, bytes_of(e->path, e->len));
@@ -100,5 +104,6 @@ struct bytes ephemerals_first_lost(tl_client *c)
 
 void ephemerals_clear(struct ephemeral_set *set)
 {
-    while (!list_empty(&set->all)) free(take(set, LIST_FIRST(&set->all, struct ephemeral, link)));
+    while (!list_empty(&set->all))
+        free(take(set, LIST_FIRST(&set->all, struct ephemeral, link)));
 }

@@ -6,26 +6,30 @@
  * The client itself refuses a write only after a loss that the servers may not have seen yet. */
 #include "core/client/grants.h"
 
-static const char DAMAGED[] = GUARDS_VARIABLE " is damaged: pass it on unchanged, or unset it";
+static const char DAMAGED[] =
+    GUARDS_VARIABLE " is damaged: pass it on unchanged, or unset it";
 
-static void refuse(struct client_call *call, int code, struct bytes path, const char *reason)
+static void refuse(struct client_call *call, int code, struct bytes path,
+                   const char *reason)
 {
     const struct bytes shown = prefix_strip(call->client, path);
 
     if (call->code != 0) return;
-    buf_printf(&call->why_text, "%.*s %s, or pass UNGUARDED as the write's guard", (int) shown.len,
-               (const char *) shown.ptr, reason);
+    buf_printf(&call->why_text, "%.*s %s, or pass UNGUARDED as the write's guard",
+               (int) shown.len, (const char *) shown.ptr, reason);
     buf_put_u8(&call->why_text, 0);
     call_fail(call, code, (const char *) call->why_text.ptr);
 }
 
-static void add_hold(struct client_call *call, struct guard_entries *list, const struct hold *h)
+static void add_hold(struct client_call *call, struct guard_entries *list,
+                     const struct hold *h)
 {
     if (h->has_expired) {
         refuse(call, h->in_block ? ERR_GUARD_FAILED : ERR_SESSION_EXPIRED, h->path,
                "was lost with its session: release that grant first");
     } else if (h->deadline_ms != NEVER_MS && client_now_ms() >= h->deadline_ms) {
-        refuse(call, ERR_GUARD_FAILED, h->path, "was lost at its time limit: release that grant first");
+        refuse(call, ERR_GUARD_FAILED, h->path,
+               "was lost at its time limit: release that grant first");
     }
     if (h->paths.len == 0) guard_entries_add(list, h->path, h->token);
     for (struct reader r = reader_of(buf_bytes(&h->paths)); reader_left(&r) > 0;)
@@ -36,13 +40,17 @@ static void add_client(struct client_call *call, struct guard_entries *list)
 {
     const struct bytes node = ephemerals_first_lost(call->client);
 
-    LIST_EACH(at, &call->client->fence) add_hold(call, list, CONTAINER_OF(at, struct hold, in_fence));
-    if (node.len == 0 || (call->creates_ephemeral && call->request.method == METHOD_CREATE)) return;
+    LIST_EACH(at, &call->client->fence)
+    add_hold(call, list, CONTAINER_OF(at, struct hold, in_fence));
+    if (node.len == 0 || (call->creates_ephemeral && call->request.method == METHOD_CREATE))
+        return;
     refuse(call, ERR_SESSION_EXPIRED, node,
-           "was an ephemeral node of an expired session: create it again, call reopen_session");
+           "was an ephemeral node of an expired session: create it again, call "
+           "reopen_session");
 }
 
-static bool put_option(struct client_call *call, const char *name, struct guard_entries *list)
+static bool put_option(struct client_call *call, const char *name,
+                       struct guard_entries *list)
 {
     if (!guard_entries_add_lines(list, call->context) ||
         !guard_entries_add_lines(list, call->client->job_guards)) {
@@ -60,7 +68,8 @@ static void put_holding(struct client_call *call)
     const tl_scope *scope = scope_current();
 
     if (!put_option(call, "holding", &call->holding)) return;
-    if (scope == NULL || scope->deadline_ms == NEVER_MS || call->request.wait_ms != 0) return;
+    if (scope == NULL || scope->deadline_ms == NEVER_MS || call->request.wait_ms != 0)
+        return;
     const uint64_t now_ms = client_now_ms();
 
     call->request.wait_ms = scope->deadline_ms > now_ms ? scope->deadline_ms - now_ms : 1;
@@ -75,7 +84,8 @@ static void note_end(const struct client_call *call, enum grant_role role)
     struct hold *h = hold_find(call->client, rpc_uint(call_argument(&p, "token"), 0));
 
     if (h != NULL && h->has_expired) (void) hold_release(call->client, &p.args.data);
-    else if (h != NULL && call->code == 0 && role == GRANT_END) hold_set_fence(call->client, h, false);
+    else if (h != NULL && call->code == 0 && role == GRANT_END)
+        hold_set_fence(call->client, h, false);
     call_params_fini(&p);
 }
 
@@ -85,7 +95,8 @@ void fence_call(struct client_call *call)
     const enum grant_role role = call_role(call);
     struct guard_entries list = { 0 };
 
-    if (role == GRANT_END || (role == GRANT_RELEASE && call->code != 0)) note_end(call, role);
+    if (role == GRANT_END || (role == GRANT_RELEASE && call->code != 0))
+        note_end(call, role);
     if (call->request.write && !call->grant.is_typed && !list_empty(&c->fence))
         client_core_report_deletions(c->core); /* it may delete one of the grants */
     if (call->fence == FENCE_NONE || call->persists) return;
@@ -93,7 +104,8 @@ void fence_call(struct client_call *call)
         if (call->fence == FENCE_CLIENT) add_client(call, &list);
         (void) put_option(call, "fence", &list);
     }
-    if (call->request.method == METHOD_CALL && (role == GRANT_NONE || role == GRANT_ACQUIRE))
+    if (call->request.method == METHOD_CALL &&
+        (role == GRANT_NONE || role == GRANT_ACQUIRE))
         put_holding(call);
 }
 
@@ -102,5 +114,6 @@ void fence_node_deleted(void *client, struct bytes path, uint64_t token, bool by
     struct hold *h = by_owner ? hold_find(client, token) : NULL;
 
     ephemerals_forget(client, path);
-    if (h != NULL && !h->in_block && hold_has_node(h, path)) hold_set_fence(client, h, false);
+    if (h != NULL && !h->in_block && hold_has_node(h, path))
+        hold_set_fence(client, h, false);
 }

@@ -62,7 +62,8 @@ void guard_list_add_siblings(struct guard_pairs *list, tl_client *c, const tl_gu
     while (reader_left(&paths) > 0) {
         const struct bytes path = read_bytes(&paths, SIZE_MAX);
 
-        if (!bytes_equal(path, buf_bytes(&own))) guard_entries_add(&list->entries, path, guard->token);
+        if (!bytes_equal(path, buf_bytes(&own)))
+            guard_entries_add(&list->entries, path, guard->token);
     }
     client_unlock(c);
     buf_fini(&own);
@@ -91,11 +92,13 @@ void guard_list_add(struct guard_pairs *list, struct client_call *call,
     }
 }
 
-void guard_list_add_given(struct guard_pairs *list, struct client_call *call, const tl_guard *guard)
+void guard_list_add_given(struct guard_pairs *list, struct client_call *call,
+                          const tl_guard *guard)
 {
     call->fence = FENCE_CLIENT;
     if (guard != NULL && guard->path == CONTEXT) {
-        const struct guard_context *context = (const struct guard_context *) (uintptr_t) guard->token;
+        const struct guard_context *context =
+            (const struct guard_context *) (uintptr_t) guard->token;
 
         call->context = context->lines;
         if (context->is_own) call->fence = FENCE_CONTEXT;
@@ -108,7 +111,8 @@ void guard_list_add_given(struct guard_pairs *list, struct client_call *call, co
 
 void guard_list_end(struct guard_pairs *list, struct client_call *call)
 {
-    call->request.options_count += guard_entries_take(&list->entries, "guard", &call->options);
+    call->request.options_count +=
+        guard_entries_take(&list->entries, "guard", &call->options);
     buf_fini(&list->entries.packed);
 }
 

@@ -186,7 +186,9 @@ static struct hold *lock_and_find(tl_client *c, uint64_t token)
 enum hold_state hold_state(tl_client *c, uint64_t token)
 {
     const struct hold *h = lock_and_find(c, token);
-    const enum hold_state state = h == NULL ? HOLD_RELEASED : list_empty(&h->in_fence) ? HOLD_ENDED : HOLD_FENCES;
+    const enum hold_state state = h == NULL                  ? HOLD_RELEASED
+                                  : list_empty(&h->in_fence) ? HOLD_ENDED
+                                                             : HOLD_FENCES;
 
     client_unlock(c);
     return state;

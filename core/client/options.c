@@ -75,8 +75,9 @@ void call_options(struct client_call *call, const tl_call_options *options, unsi
         call_fail(call, ERR_BAD_OPTION, size_wrong);
         return;
     }
-    const size_t size =
-        options->size < sizeof known ? options->size / sizeof(void *) * sizeof(void *) : sizeof known;
+    const size_t size = options->size < sizeof known
+                            ? options->size / sizeof(void *) * sizeof(void *)
+                            : sizeof known;
 
     memcpy(&known, options, size);
     why = useless(&known, uses);

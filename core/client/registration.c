@@ -95,7 +95,8 @@ static void on_joined(void *ctx, const tl_result *result)
     r->membership = *result->lock;
     r->take_over = false;
     r->unsure_session = 0;
-    hold_set_fence(r->object.client, hold_find(r->object.client, r->membership.token), false);
+    hold_set_fence(r->object.client, hold_find(r->object.client, r->membership.token),
+                   false);
     r->grant = grant_watch(r->object.client, &r->membership, on_lost, r);
     loop_activate(&r->loop);
     step(r);

@@ -245,9 +245,9 @@ int client_multi(lua_State *L)
     how.release = release_push(L, &lock);
     const int release = lua_gettop(L);
     tl_client *tl = ask_begin(L, AT_OPTIONS);
-    const int code = tl == NULL ? TL_CLOSED
-                                : tl_multi_as(tl, ops, (size_t) count, &how,
-                                              &nodes, &zxid, &failed);
+    const int code =
+        tl == NULL ? TL_CLOSED
+                   : tl_multi_as(tl, ops, (size_t) count, &how, &nodes, &zxid, &failed);
 
     s->got = nodes;
     if (how.release != NULL) { /* from here on, an error must not cause a second release */

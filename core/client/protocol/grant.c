@@ -84,12 +84,13 @@ static uint64_t send_watch(struct client_core *c, struct client_grant *g)
     pack_uint(&params, c->session);
     pack_str(&params, g != NULL ? path_of(g) : BYTES_LIT("/"));
     pack_uint(&params, g != NULL ? g->token : 0);
-    const uint64_t handle = client_core_request(c, c->now_ms,
-                                                &(struct client_request){ .method = METHOD_GRANT_WATCH,
-                                                                          .params = buf_bytes(&params),
-                                                                          .args_count = 3,
-                                                                          .done = g != NULL ? on_checked : NULL,
-                                                                          .ctx = g });
+    const uint64_t handle =
+        client_core_request(c, c->now_ms,
+                            &(struct client_request){ .method = METHOD_GRANT_WATCH,
+                                                      .params = buf_bytes(&params),
+                                                      .args_count = 3,
+                                                      .done = g != NULL ? on_checked : NULL,
+                                                      .ctx = g });
 
     buf_fini(&params);
     return handle;
@@ -102,9 +103,11 @@ static void arm(struct client_grant *g)
 
 static void subscribe(struct client_core *c)
 {
-    const bool is_subscribed = c->subscribed_session == c->session || !list_empty(&c->grants);
+    const bool is_subscribed =
+        c->subscribed_session == c->session || !list_empty(&c->grants);
 
-    if (!is_subscribed && c->stage == CLIENT_READY && session_lives(c)) (void) send_watch(c, NULL);
+    if (!is_subscribed && c->stage == CLIENT_READY && session_lives(c))
+        (void) send_watch(c, NULL);
 }
 
 void client_core_report_deletions(struct client_core *c)
@@ -214,7 +217,8 @@ void grants_deleted_came(struct client_core *c, const msgpack_object *params)
 
     if (params->via.array.size < 4 || rpc_uint(&at[0], 0) != c->session) return;
     if (c->on_deleted != NULL)
-        c->on_deleted(c->deleted_ctx, rpc_bytes(&at[1]), rpc_uint(&at[2], 0), rpc_is_true(&at[3]));
+        c->on_deleted(c->deleted_ctx, rpc_bytes(&at[1]), rpc_uint(&at[2], 0),
+                      rpc_is_true(&at[3]));
     while ((g = find(c, rpc_bytes(&at[1]), rpc_uint(&at[2], 0))) != NULL) {
         report(g, rpc_is_true(&at[3]) ? 0 : ERR_NO_NODE);
     }

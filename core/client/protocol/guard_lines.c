@@ -3,7 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static void begin_entry(struct guard_entries *list, uint32_t parts, struct bytes path, uint64_t token)
+static void begin_entry(struct guard_entries *list, uint32_t parts, struct bytes path,
+                        uint64_t token)
 {
     pack_array(&list->packed, parts);
     pack_str(&list->packed, path);
@@ -24,7 +25,8 @@ bool guard_entries_add_lines(struct guard_entries *list, const char *lines)
         uint64_t token;
         int start = 0;
 
-        if (sscanf(line, "%16[0-9a-f]%*[ ]%19" SCNu64 " %n", cluster, &token, &start) != 2 ||
+        if (sscanf(line, "%16[0-9a-f]%*[ ]%19" SCNu64 " %n", cluster, &token, &start) !=
+                2 ||
             line + start >= end || line[start] != '/') {
             return false;
         }
@@ -35,7 +37,8 @@ bool guard_entries_add_lines(struct guard_entries *list, const char *lines)
     return true;
 }
 
-uint32_t guard_entries_take(struct guard_entries *list, const char *option, struct buf *options)
+uint32_t guard_entries_take(struct guard_entries *list, const char *option,
+                            struct buf *options)
 {
     if (list->count == 0) return 0;
     pack_cstr(options, option);

@@ -21,6 +21,7 @@ void guard_entries_add(struct guard_entries *list, struct bytes path, uint64_t t
 /* False: a line is malformed. `lines` may be NULL. */
 bool guard_entries_add_lines(struct guard_entries *list, const char *lines);
 /* Appends the option unless the list is empty, and frees the list. Returns the number of options. */
-uint32_t guard_entries_take(struct guard_entries *list, const char *option, struct buf *options);
+uint32_t guard_entries_take(struct guard_entries *list, const char *option,
+                            struct buf *options);
 
 #endif

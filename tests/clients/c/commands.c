@@ -722,6 +722,7 @@ static const struct {
     COMMAND(mirror_sizes),
     COMMAND(mirror_stats),
     COMMAND(block),
+    COMMAND(write_everywhere),
     COMMAND(loop),
     COMMAND(tell),
     COMMAND(status),

@@ -4,6 +4,7 @@
  *     tables.c    the grants and streams, by key
  *     mirror.c    the commands for mirrors
  *     bodies.c    blocks and leader tasks that run until they are told to end
+ *     places.c    writes from threads, callbacks and a second client
  *     services.c  the log, the status, registrations and registry followers
  *     commands.c  the commands, which use only tidelock.h */
 #ifndef TESTS_CLIENTS_C_DRIVER_H
@@ -51,6 +52,10 @@ int run_block(struct command *m);
 int run_loop(struct command *m);
 int run_tell(struct command *m);
 int run_close(struct command *m);
+
+/* --- places.c --- */
+
+int run_write_everywhere(struct command *m);
 
 /* --- services.c --- */
 

@@ -70,6 +70,20 @@ def a_job_is_guarded_by_all_enclosing_locks() -> None:
 
 
 @rule
+def nested_commands_in_opposite_orders_end_their_deadlock() -> None:
+    cli("create", "/ready")
+    script = ('"$TIDELOCK" create /ready/$0 >&2; until "$TIDELOCK" get /ready/$1; do sleep 0.05; '
+              'done 2>/dev/null; "$TIDELOCK" lock /cycle/$1 -- true')
+    jobs = [subprocess.Popen([TIDELOCK, "lock", "/cycle/" + own, "--", "sh", "-c", script, own,
+                              wanted], stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True)
+            for own, wanted in ("ab", "ba")]
+    for job in jobs:
+        adopt(job.pid)
+    same(sorted(("deadlock" in job.communicate()[1], job.returncode) for job in jobs),
+         [(False, OK), (True, FAILED)], "the outcomes")
+
+
+@rule
 def a_job_can_write_to_another_cluster() -> None:
     other = Cluster(1)
     same(status_in(inherited_guards("lock", "/l"), "create", "/a", "--servers", other.servers),

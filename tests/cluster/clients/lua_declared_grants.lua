@@ -99,6 +99,7 @@ rule("a grant that has waited for longer than its time limit still gets all of i
   assert(grant and grant:held(), err)
   other:sleep(2000) -- without process(), so only the client's own clock can show the loss
   assert(not grant:held())
+  run(function() grant:release() end)
 end)
 
 rule("a grant that arrives after its call was cancelled is given back", function()

@@ -123,8 +123,54 @@ rule("a grant guards every write of its coroutine until the coroutine releases i
     assert(code_of(other[name](other, table.unpack(args))) == "guard_failed", name)
   end
   assert(other:set("/data", "cleanup", { guard = tidelock.UNGUARDED }))
-  assert(coroutine.wrap(other.set)(other, "/data", "another coroutine"))
+  assert(code_of(coroutine.wrap(other.set)(other, "/data", "another coroutine")) == "guard_failed")
   assert(lock:release() and other:set("/data", "after"))
+end)
+
+rule("a coroutine that deletes its own lock is fenced until it takes another", function()
+  local lock <const> = assert(other:lock("/order/lock", { delay_ms = 0 }))
+  assert(other:delete_tree("/order"))
+  assert(code_of(other:set("/data", "")) == "guard_failed" and code_of(lock:held()) == "no_node")
+  local _ <close> = assert(other:lock("/order/lock"))
+  assert(other:set("/data", ""))
+end)
+
+rule("a release by another coroutine ends the guard, but not the fence of a loss", function()
+  for _, is_lost in ipairs { false, true } do
+    local lock <const> = assert(other:lock("/passed", { delay_ms = 0 }))
+    if is_lost then run(function() assert(c:delete(lock.path)) end) end
+    coroutine.wrap(lock.release)(lock)
+    assert(code_of(other:set("/data", "")) == (is_lost and "guard_failed" or nil))
+    lock:release()
+  end
+end)
+
+rule("a guarded view guards the writes of recipes, and adds to an explicit guard", function()
+  local lock <const>, second <const> = assert(other:lock("/viewed")), assert(other:lock("/second"))
+  local view <const> = lock.guarded
+  local counter <const>, jobs <const>, config <const> = view:counter("/n"), view:queue("/q"), view:config("/conf")
+  assert(counter:add() == 1 and jobs:add("job") and config:put("one") and view:get("/data"))
+  assert(second:release())
+  for _, guard in ipairs { second, { second } } do
+    assert(code_of(view:set("/data", "", { guard = guard })) == "guard_failed")
+  end
+  assert(lock:release())
+  assert(code_of(counter:add()) == "guard_failed" and code_of(jobs:add("job")) == "guard_failed")
+  assert(code_of(config:put("two")) == "guard_failed" and code_of(view:quota("/data")) == "guard_failed")
+  assert(counter:get() == 1)
+end)
+
+rule("reopen_session acknowledges a lost ephemeral node, but no grant", function()
+  local own <close>, admin <const> = assert(tidelock.connect()), os.getenv("TIDELOCK_BUILD") .. "/bin/tidelock"
+  assert(own:multi { { "create", "/ephemeral", ephemeral = true } })
+  for _, has_lock in ipairs { false, true } do
+    local lock <const> = has_lock and assert(coroutine.wrap(own.lock)(own, "/expiring"))
+    local _, _, id <const> = own:session()
+    assert(os.execute(("%s session end %d >/dev/null"):format(admin, id)))
+    run_until(function() return own:session() == "ok" and select(3, own:session()) ~= id end)
+    assert(code_of(own:set("/data", "")) == "session_expired" and own:reopen_session())
+    assert(code_of(own:set("/data", "")) == (lock and "session_expired" or nil))
+  end
 end)
 
 rule("a blocking worker retries, and extends the lease of a busy handler", function()
