@@ -57,7 +57,8 @@ static void stand_again(void *ctx, const tl_result *r)
     }
 }
 
-/* A loop reports the end of a term, but not a failed campaign that it repeats. */
+/* A loop reports the end of a term, but not a failed campaign that it repeats. A lost term fences the
+ * client until the program stands again, resigns or closes; in a loop, until the callback returns. */
 static void election_over(tl_election *e, int code, const char *message)
 {
     tl_client *c = e->object.client;
@@ -65,12 +66,15 @@ static void election_over(tl_election *e, int code, const char *message)
     const bool repeats = e->is_loop && !e->resigned && !e->object.closed &&
                          !e->object.client->session_ended &&
                          (code == ERR_NO_NODE ? led : loop_can_retry(code));
+    const bool ends_fence = led && e->is_loop;
+    const uint64_t token = e->term.token;
+    struct hold *held = led ? hold_find(c, token) : NULL;
 
     ask_nothing(e);
     e->state = ELECTION_IDLE;
     e->loop.state = LOOP_WAITING;
     if (led && code != 0) log_grant_lost(c, e->term.path, e->term.token, c->ending ? ERR_CLOSED : code);
-    if (led) hold_forget(c, e->term.token);
+    if (held != NULL) held->lost = true;
     if (!repeats) loop_end(&e->loop);
     if (repeats) {
         const uint32_t pause_ms = led ? 0 : loop_failed(&e->loop, c, "election.campaign", code, message);
@@ -79,6 +83,7 @@ static void election_over(tl_election *e, int code, const char *message)
     }
     if (e->object.closed || (repeats && !led)) return;
     e->fn(e->ctx, &(tl_term){ .leads = false, .code = code, .message = message });
+    if (ends_fence) hold_forget(c, token);
 }
 
 /* --- the term --- */
@@ -130,6 +135,7 @@ static void lead(tl_election *e, const tl_lock *term)
         return;
     }
     loop_activate(&e->loop);
+    hold_mark_block(e->object.client, e->term.token);
     e->grant = grant_watch(e->object.client, &e->term, on_term_end, e);
     e->fn(e->ctx, &(tl_term){ .leads = true, .guard = guard, .message = "" });
 }
@@ -153,6 +159,7 @@ static void election_stand(tl_election *e)
     struct client_call call;
 
     ask_nothing(e);
+    hold_forget(c, e->term.token);
     if (e->is_loop && (e->loop.kind == NULL || list_empty(&e->loop.link))) {
         loop_begin(&e->loop, c, "leader", e->path);
     }
@@ -190,6 +197,7 @@ static void election_end(struct object *o)
     ask_nothing(e);
     loop_end(&e->loop);
     if (leads) ask_resign(e, NULL);
+    else hold_forget(o->client, e->term.token);
 }
 
 static void election_free(struct object *o)
@@ -256,6 +264,7 @@ void tl_election_resign(tl_election *e)
     client_lock(e->object.client);
     e->resigned = true;
     if (e->state == ELECTION_IDLE) {
+        hold_forget(e->object.client, e->term.token);
         ask_nothing(e);
         loop_end(&e->loop);
     } else if (e->state == ELECTION_STANDING) {

@@ -1,5 +1,6 @@
 /* t_fence.c -- the fence of the C library, where the conformance suite does not reach. Two blocking
  * clients use one embedded server. */
+#include <semaphore.h>
 #include <string.h>
 
 #include "core/client/tidelock.h"
@@ -84,6 +85,30 @@ static void a_leaders_task_is_fenced_until_it_returns(void)
     end();
 }
 
+static void on_term(void *reported, const tl_term *term)
+{
+    (void) term;
+    sem_post(reported);
+}
+
+static void a_lost_term_fences_until_its_candidate_resigns(void)
+{
+    tl_election *election;
+    sem_t reported;
+
+    begin();
+    sem_init(&reported, 0, 0);
+    IS(tl_election_open(c, "/term", NULL, on_term, &reported, &election), TL_OK);
+    sem_wait(&reported);
+    IS(tl_delete(other, "/term/leader", -1, NULL), TL_OK);
+    sem_wait(&reported);
+    IS(write_with(NULL), TL_GUARD_FAILED);
+    tl_election_resign(election);
+    IS(write_with(NULL), TL_OK);
+    end();
+    sem_destroy(&reported);
+}
+
 static int acquire_again(const tl_lock *held)
 {
     const tl_acquire_options options = { .size = sizeof options,
@@ -118,6 +143,7 @@ int main(void)
     TEST(any_node_of_a_grant_fences_until_all_are_released);
     TEST(a_grant_that_the_program_ends_in_another_way_stops_fencing);
     TEST(a_leaders_task_is_fenced_until_it_returns);
+    TEST(a_lost_term_fences_until_its_candidate_resigns);
     TEST(a_wait_for_a_held_grant_is_a_deadlock_unless_its_scope_has_a_deadline);
     return tap_done();
 }
