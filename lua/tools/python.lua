@@ -151,13 +151,13 @@ class AsyncTypedGrant(tidelock.AsyncGrant, Generic[_T]):
 
 def _start(caller: _Caller, client: Any, function: str, args: Any, waits: bool) -> Any:
     options = caller._options
-    if caller._is_query or "guard" in options:
-        raise tidelock.Error("bad_params", f"{function} gives a grant, so it cannot be a query or have a guard")
+    if caller._is_query:
+        raise tidelock.Error("bad_params", f"{function} gives a grant, so it cannot be a query")
+    named = {"release": options.get("back", ""), **({"guard": options["guard"]} if "guard" in options else {})}
     if not waits:
-        return client.try_acquire(function, _pack(args), release=options.get("back", ""),
-                                  timeout=options.get("timeout"))
+        return client.try_acquire(function, _pack(args), timeout=options.get("timeout"), **named)
     wait = min((options[name] for name in ("wait", "timeout") if name in options), default=None)
-    return client.acquire(function, _pack(args), wait, release=options.get("back", ""))
+    return client.acquire(function, _pack(args), wait, **named)
 
 
 def _typed(grant: Any, read: Callable[[Any], Any]) -> Any:

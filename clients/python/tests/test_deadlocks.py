@@ -1,9 +1,10 @@
-"""A call fails with `Deadlock` only if its own blocks keep it from ever being granted."""
+"""A call fails with `Deadlock` if it waits in a cycle of blocks that has no known time limit."""
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from test_asyncio import in_loop
 
 import tidelock
 
@@ -26,41 +27,18 @@ def test_one_of_two_threads_with_opposite_orders_is_failed(client, path):
     assert path + "a" in error.message and path + "b" in error.message
 
 
-def test_a_task_is_failed_only_in_its_own_block(server, path):
-    async def own_block(client):
-        async with client.lock(path + "a"):
-            with pytest.raises(tidelock.Deadlock):
-                await client.lock(path + "a")
+@in_loop
+async def test_a_wait_for_an_enclosing_block_fails_despite_timers(client, server, path):
+    async with client.lock(path):
+        with pytest.raises(tidelock.Deadlock):
+            await asyncio.wait_for(client.lock(path), 20)
 
-    async def started_task(client):
-        async with client.lock(path + "b"):
-            task = asyncio.ensure_future(client.lock(path + "b"))
-            await asyncio.sleep(PAST_DETECTION_S)
+
+@in_loop
+async def test_the_opt_out_and_a_time_limit_exempt_a_wait(client, server, path):
+    async with client.lock(path + "a"), client.lock(path + "b"):
+        tasks = [asyncio.ensure_future(client.lock(path + "a", guard=tidelock.UNGUARDED)),
+                 asyncio.ensure_future(client.lock(path + "b", wait=20))]
+        await asyncio.sleep(PAST_DETECTION_S)
+    for task in tasks:
         await (await task).release()
-
-    async def cancel_later(work):  # `wait_for` would be a time limit
-        await asyncio.sleep(30)
-        work.cancel()
-
-    async def main():
-        async with tidelock.AsyncClient(server.address) as client:
-            work = asyncio.gather(own_block(client), started_task(client))
-            watchdog = asyncio.ensure_future(cancel_later(work))
-            await work
-            watchdog.cancel()
-
-    asyncio.run(main())
-
-
-def test_a_task_is_not_failed_if_a_timer_can_reach_it(server, path):
-    async def nest(client, name):
-        async with client.lock(path + name):
-            await client.lock(path + name)
-
-    async def main():
-        async with tidelock.AsyncClient(server.address) as client:
-            tasks = [asyncio.ensure_future(nest(client, name)) for name in "ab"]
-            with pytest.raises(asyncio.TimeoutError):
-                await asyncio.wait_for(asyncio.gather(*tasks), PAST_DETECTION_S)
-
-    asyncio.run(main())

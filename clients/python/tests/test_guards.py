@@ -13,7 +13,7 @@ import tidelock
 
 
 def lose(other, grant):
-    other.delete(grant.path)
+    other.delete(grant.path, guard=tidelock.UNGUARDED)
     assert grant.wait(20)
 
 
@@ -27,12 +27,12 @@ def test_every_kind_of_write_fails_in_a_lost_block(client, other, path, tmp_path
                       lambda: client.start_write("set", path, "").result(),
                       lambda: client.config(path).put(""), lambda: client.counter(path).add(),
                       lambda: client.queue(path).add(""), lambda: client.queue(path).take(0),
-                      lambda: client.try_lock(path), lambda: client.put_recipes(tmp_path)):
+                      lambda: client.try_lock(path), lambda: client.put_recipes(tmp_path),
+                      lambda: other.set(path, "by another client")):
             with pytest.raises(tidelock.GuardFailed, match="UNGUARDED"):
                 write()
-        other.set(path, "by another client")
         client.set(path, "cleanup", guard=tidelock.UNGUARDED)
-    assert client.set(path, "after the block") == 3
+    assert client.set(path, "after the block") == 2
 
 
 @pytest.mark.parametrize("guard", [None, False, [], (), [None], ("/a", None), [tidelock.UNGUARDED]])
@@ -40,17 +40,6 @@ def test_a_false_guard_is_an_error(client, path, guard):
     with pytest.raises(tidelock.BadArgument, match="guard"):
         client.create(path, guard=guard)
     assert not client.exists(path)
-
-
-def test_a_job_of_a_thread_pool_is_guarded_only_with_the_blocks_context(client, other, path):
-    """A pool's thread outlives the block, and also runs the jobs of other code."""
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        pool.submit(int).result()  # some builds of Python give a new thread its creator's context
-        with pytest.raises(tidelock.LockLost), client.lock(path + "-lock") as lock:
-            lose(other, lock)
-            with pytest.raises(tidelock.GuardFailed):
-                pool.submit(contextvars.copy_context().run, client.create, path).result()
-            assert pool.submit(client.create, path).result() == path
 
 
 def test_a_mutex_guards_its_thread_until_the_release(client, other, path):
@@ -112,34 +101,66 @@ async def test_the_code_after_a_lost_leader_loop_is_not_guarded(client, server, 
 @pytest.mark.parametrize("error", [ValueError, asyncio.CancelledError])
 @pytest.mark.parametrize("kind", ["lock", "mutex"])
 @in_loop
-async def test_a_failed_block_fences_its_tasks_and_frees_its_caller(client, server, path, kind,
-                                                                    error):
-    async def late():
-        await ended.wait()
-        await client.create(path)
-
-    ended = asyncio.Event()
+async def test_a_failed_block_disables_none_of_its_tasks(client, server, path, kind, error):
     with pytest.raises(error):
         async with getattr(client, kind)(path + "-lock"):
-            sibling = asyncio.ensure_future(late())
+            sibling = asyncio.ensure_future(client.create(path))  # it starts during the release
             raise error
-    ended.set()
-    with pytest.raises(tidelock.GuardFailed, match="has failed with " + error.__name__):
-        await sibling
-    await asyncio.ensure_future(client.create(path))
+    assert await sibling == path
+
+
+@pytest.mark.parametrize("is_foreign", [False, True])
+@in_loop
+async def test_a_task_is_fenced_if_only_the_release_shows_the_loss(client, server, other, path,
+                                                                   is_foreign):
+    async with server.async_client() as second:
+        with pytest.raises(tidelock.LockLost):
+            async with client.lock(path + "-lock") as lock:
+                other.delete(lock.path)  # the event loop reads no notification meanwhile
+                late = asyncio.ensure_future((second if is_foreign else client).create(path))
+        with pytest.raises(tidelock.GuardFailed):
+            await late
+
+
+def test_a_block_guards_only_clients_of_its_cluster(client, other, server, tidelock_server, path):
+    with server.client(lazy=True) as near, tidelock_server.client(lazy=True) as far:
+        with pytest.raises(tidelock.LockLost), client.lock(path + "-lock") as lock:
+            lose(other, lock)
+            for _ in range(2):  # before and after the clients have learned their cluster's ID
+                far.counter(path).add()
+                with pytest.raises(tidelock.GuardFailed):
+                    near.counter(path).add()
+
+
+def test_a_guarded_view_guards_recipes_and_acquisitions(client, other, path):
+    lock = client.lock(path + "-lock")
+    counter = lock.guarded.counter(path)
+    with lock.guarded.lock(path + "-inner") as inner:
+        assert inner.client is client and counter.add() == 1
+    other.delete(lock.path)
+    for call in (counter.add, lambda: counter.add(guard=tidelock.UNGUARDED),
+                 lambda: lock.guarded.try_lock(path + "-inner")):
+        with pytest.raises(tidelock.GuardFailed):
+            call()
 
 
 @in_loop
-async def test_leaving_a_generator_early_is_no_failure_of_its_block(client, server, path):
-    async def rows():
-        async with client.lock(path + "-lock"):
-            yield
+async def test_a_blocking_call_does_not_wait_on_an_event_loop(client, server, other, path):
+    await client.lock(path)
+    for call in (lambda: other.lock(path), other.mutex(path, 20).acquire,
+                 other.queue(path + "-queue").take, lambda: other.queue(path).work(print),
+                 lambda: other.call("lock.acquire", {"path": path})):
+        with pytest.raises(tidelock.BadArgument, match="event loop"):
+            call()
+    assert other.mutex(path).acquire(blocking=False) is False
+    other.lock(path + "-free").release()
 
-    generator = rows()
-    async for _ in generator:
-        break
-    await asyncio.ensure_future(generator.aclose())  # as the event loop does
-    await asyncio.ensure_future(client.create(path))
+
+def test_a_discarded_grant_is_reported(client, path, caplog):
+    client.lock(path + "-released").release()
+    client.lock(path)
+    assert [record.tidelock_fields["path"] for record in caplog.records
+            if record.tidelock_event == "grant_abandoned"] == [path + "/holder"]
 
 
 def test_a_generator_that_another_thread_closes_frees_its_consumer(client, other, path):

@@ -1,8 +1,11 @@
 """A module-level client and mutex, as users of threading, kazoo and redis-py write them."""
 import asyncio
+import contextlib
+import contextvars
 import multiprocessing
 import socket
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -63,8 +66,41 @@ def test_a_block_may_release_and_acquire_again(server, client, path):
     asyncio.run(main())
 
 
+def test_a_block_ends_on_any_thread_and_releases_its_own_grant(client, other, path):
+    """FastAPI runs each step of a generator on any thread of its pool, in a new context."""
+    def step(pool, *call):
+        return pool.submit(contextvars.Context().run, *call).result(20)
+
+    @contextlib.contextmanager
+    def dependency():
+        with mutex as lock:
+            yield lock
+
+    mutex = client.mutex(path, reentrant=True, delay=0)
+    with ThreadPoolExecutor(1) as entering, ThreadPoolExecutor(1) as leaving:
+        blocks = [dependency() for _ in range(3)]
+        for block in blocks[:2]:
+            lost = step(entering, block.__enter__)
+            other.delete(lost.path)
+        lock = step(entering, blocks[2].__enter__)
+        with pytest.raises(tidelock.LockLost):
+            step(leaving, blocks[0].__exit__, None, None, None)
+        assert lock.held
+        step(leaving, blocks[2].__exit__, None, None, None)
+        assert not mutex.locked()
+        with pytest.raises(tidelock.LockLost):
+            step(leaving, blocks[1].__exit__, None, None, None)
+
+
+def test_the_end_of_its_thread_releases_a_mutex(client, other, path):
+    thread = threading.Thread(target=client.mutex(path).acquire)
+    thread.start()
+    thread.join()
+    other.lock(path, wait=20).release()
+
+
 def test_a_lost_lock_that_was_not_released_can_be_acquired_again(client, other, path):
-    mutex = client.mutex(path)
+    mutex = client.mutex(path, delay=0)
     mutex.acquire()
     other.delete(mutex.grant.path)
     assert mutex.grant.wait(20) and not mutex.owned()

@@ -20,8 +20,17 @@ def test_an_expiry_fails_writes_and_one_read_until_connect(server, path):
     client.create(path)
 
 
+def test_connect_acknowledges_the_ephemeral_nodes_of_an_expired_session(server, client, path):
+    client.write("multi", [["create", path, "", {"ephemeral": True}]])
+    server.expire_session(client)
+    with pytest.raises(tidelock.SessionExpired, match=path):
+        client.create(path + "-data")
+    client.connect()
+    client.create(path + "-data")
+
+
 def test_listeners_see_an_outage_and_a_new_session(tidelock_server):
-    client, states = tidelock_server.client(reopen_session=True), queue.Queue()
+    client, states = tidelock_server.client(), queue.Queue()
     client.add_listener(states.put)
     lock = client.lock("/lock")
     tidelock_server.stop()
@@ -33,6 +42,7 @@ def test_listeners_see_an_outage_and_a_new_session(tidelock_server):
     assert lock.held and not caught.value.maybe_done and not client.exists("/never")
     first = client.session_id
     tidelock_server.expire_session(client)
+    lock.release()
     client.create("/later")
     assert client.session_id != first and not lock.held
     client.close()

@@ -79,6 +79,8 @@ class Access:
     def _load(self) -> Tuple[List[str], Dict[str, str], Optional[ssl.SSLContext]]:
         text = _read_files(self.files) if self.credentials is None else self._fetch()
         settings = _parse_settings(PEM_BLOCK.sub(b"\n", text).decode(), self.source)
+        if self.files and not text.strip() and not (self.given or self.fallback):
+            raise _config(f"{self.source} is empty: export the access file again")
         servers = _parse_servers(self.given, "the option `servers`") if self.given \
             else _parse_servers(settings["servers"], self.source) if settings.get("servers") \
             else _parse_servers(self.fallback, "TIDELOCK_SERVERS")

@@ -22,7 +22,7 @@ class _TaskSlot(_Slot):
         self.task = asyncio.ensure_future(self._run())
 
     def stop(self) -> None:
-        self.is_stopped = True
+        super().stop()
         self.task.cancel()
 
     def has_ended(self) -> bool:

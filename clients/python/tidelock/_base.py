@@ -14,10 +14,11 @@ from ._core.grants import Block, Hold
 from ._core.loops import Loop
 from ._core.prefix import NO_PREFIX, Prefix
 from ._core.reporter import Reporter
-from ._core.request import Request, Write
+from ._core.request import Guards, Request, Write
 from ._core.timers import clock
 from ._core.watches import Item, Subscription, event_size
-from ._guards import IMPLICIT, Fence, Guard, Nodes
+from ._guards import IMPLICIT, Fence, Guard
+from ._log import log_later
 from ._thread_driver import ThreadDriver
 from .errors import Error, copy_error, make_error
 from .telemetry import TelemetryHook
@@ -26,7 +27,7 @@ from .values import Event, State, Status
 if TYPE_CHECKING:
     from ._loop_driver import LoopDriver
 
-T = TypeVar("T")
+C = TypeVar("C", bound="BaseClient")
 Driver = Union[ThreadDriver, "LoopDriver"]
 Operations = Sequence[Sequence[Any]]
 
@@ -40,13 +41,18 @@ def describe_failure(error: BaseException) -> bytes:
 
 
 class BaseClient:
+    # A guarded view shares the client's `__dict__`, and has its own slot.
+    __slots__ = "_bound", "__dict__", "__weakref__"
+    _bound: Optional[BaseGrant]
     _driver: Optional[Driver]
 
     def __init__(self, servers: Servers, access: File, cluster: str, session: Optional[float],
-                 timeout: float, request_timeout: Optional[float], reopen_session: Optional[bool],
+                 timeout: float, request_timeout: Optional[float], reopen_session: bool,
                  name: str, ignore_distance: bool, lazy: bool, prefix: str,
                  credentials: Credentials, telemetry: Optional[TelemetryHook]) -> None:
         self._options = ops.client_options(session, reopen_session, timeout, request_timeout)
+        self._bound = None
+        self._bare = Guards(outer=_guards.outer_locks(), is_write=True, is_bare=True)
         self._given = servers, access, credentials
         self._lazy, self._access = lazy, Access(*self._given)
         self._prefix, self._telemetry = Prefix(prefix), telemetry
@@ -63,19 +69,28 @@ class BaseClient:
         """Returns a path with the client's prefix, for `call`, `query` and `acquire`."""
         return self._full(path)
 
-    def _guard(self, guard: Guard = IMPLICIT) -> Nodes:
-        return _guards.resolve(self, self._prefix, guard)
+    def _view(self: C, grant: BaseGrant) -> C:
+        view = object.__new__(type(self))
+        view.__dict__, view._bound = self.__dict__, grant
+        return view
 
-    def _acquiring(self, operation: ops.Operation[T]) -> ops.Operation[T]:
-        """An acquisition lacks the usual guards, because a block's task may wait for its lock."""
-        _guards.enclosing(self)
-        return operation
+    def _root(self: C) -> C:
+        return self._bound.client if self._bound else self  # type: ignore[return-value]
 
-    def _waiting(self, function: str, args: Any, wait: Optional[float],
+    def _guard(self, guard: Guard = IMPLICIT) -> Guards:
+        return _guards.of_write(self, guard)
+
+    def _holding(self, guard: Guard = IMPLICIT) -> Guards:
+        return _guards.of_acquisition(self, guard)
+
+    def _waiting(self, function: str, args: Any, wait: Optional[float], guard: Guard = IMPLICIT,
                  release: str = "") -> ops.Operation[Hold]:
         """The operation starts in the thread or task that waits for it."""
-        blocked = _guards.of_blocked_caller(self) if wait is None else ()
-        return (yield from ops.acquire(function, args, wait, release, guard=blocked))
+        return (yield from ops.acquire(function, args, wait, release, guard=self._holding(guard)))
+
+    def _trying(self, function: str, args: Any, timeout: Optional[float], release: str = "",
+                guard: Guard = IMPLICIT) -> ops.Operation[Optional[Hold]]:
+        return ops.try_acquire(function, args, timeout, release, self._holding(guard))
 
     def _read_request(self, method: str, args: Sequence[Any], options: Dict[str, Any],
                       timeout: Optional[float]) -> Request:
@@ -88,7 +103,7 @@ class BaseClient:
         return ops.write_request(method, args, options, self._guard(guard), timeout)
 
     def _check_release(self, grant: object) -> None:
-        if not isinstance(grant, BaseGrant) or grant.client is not self:
+        if not isinstance(grant, BaseGrant) or grant.client is not self._root():
             raise make_error("bad_params", "`release` must be a grant of this client, not "
                                            f"{grant!r:.60}")
         if grant._hold.kind.is_claim:
@@ -101,13 +116,13 @@ class BaseClient:
         """Also returns why the write cannot be sent, because the grant is released even then."""
         own = [(path, grant.token) for path in grant._hold.paths]
         try:
-            nodes = [*own, *(node for node in self._guard(guard) if node not in own)]
+            guards = self._guard(guard)
+            nodes = list(dict.fromkeys([*own, *guards.nodes]))
+            guards = guards._replace(nodes=nodes, is_bare=False)
             args = self._prefix.arguments("multi", (operations,), {})
-            write = ops.write_request("multi", args, {}, nodes, timeout)
-            write.is_unguarded = guard is _guards.UNGUARDED
-            return write, None
+            return ops.write_request("multi", args, {}, guards, timeout), None
         except Error as error:
-            return ops.write_request("multi", ([],), {}, own, None), error
+            return ops.write_request("multi", ([],), {}, Guards(own), None), error
 
     def _results(self, transaction: Write) -> List[Dict[str, Any]]:
         if transaction.error:
@@ -228,7 +243,7 @@ class BaseGrant:
             self._exited(block)
             raise
         hold.is_used = True
-        return Fence(self, block.owner)
+        return Fence(self)
 
     def _exited(self, block: Block) -> None:
         self._hold.blocks.remove(block)
@@ -262,6 +277,7 @@ class BaseGrant:
     def _release_soon(self, function: str = "", unused: bool = False) -> None:
         if not self._driver.forked:
             _guards.lift(self._hold)
+            self._hold.is_loose = False
             self._driver.post(self._driver.engine.grants.release, self._hold,
                               self._hold.release_call(function, unused))
 
@@ -287,6 +303,13 @@ class BaseGrant:
                                     path=self.path.rpartition("/")[0], cause=repr(error),
                                     delay_ms=0)
         return True
+
+    def __del__(self) -> None:
+        """It keeps the grant, because a program may mean to hold it until it exits."""
+        if hasattr(self, "_hold") and self._hold.is_loose and self.held:
+            log_later(lambda log: log(), logging.WARNING, "grant_abandoned", {
+                "server": self._driver.engine.link.address, "path": self.path, "token": self.token,
+                "cause": "it was discarded without a release, and is held until the client closes"})
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.path} token={self.token} held={self.held}>"

@@ -8,7 +8,7 @@ from typing import Any, Callable, List, Optional, Tuple, Union
 
 from . import _operations as ops
 from ._core.timers import clock
-from ._guards import Nodes
+from ._core.request import Guards
 from ._operations import Operation
 from .errors import Error, Refused, make_error
 
@@ -33,7 +33,7 @@ class Deployment:
     """Run `step` until it returns the names of the stored recipes, and pause between the steps."""
 
     def __init__(self, directory: Directory, timeout: Optional[float],
-                 guard: Callable[[], Nodes], log: Callable[..., None]) -> None:
+                 guard: Callable[[], Guards], log: Callable[..., None]) -> None:
         self._until, self._guard, self._log = ops.deadline(timeout), guard, log
         self._files = _read_directory(directory)
         self._stored: List[str] = []
@@ -60,11 +60,5 @@ class Deployment:
         return (yield from self.step())
 
     def _plan(self) -> Operation[Any]:
-        try:
-            return (yield ops.read_request("recipe.plan", (self._files,),
-                                           {"verify": bool(self._stored)}, self._until))
-        except Error as error:
-            if error.name != "unknown_method":
-                raise
-            raise make_error(error.name, "storing recipes needs servers of release 0.5.0 or later: "
-                             "upgrade the servers, or use `tidelock recipe put`") from None
+        return (yield ops.read_request("recipe.plan", (self._files,),
+                                       {"verify": bool(self._stored)}, self._until))

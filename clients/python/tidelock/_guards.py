@@ -1,26 +1,28 @@
 """The guards of a write: those of the blocks around the caller, and the explicit one.
 
-A block's fence is in a context variable, so the tasks that the block starts inherit it.
+A block's fence is in a context variable, so the tasks that the block starts inherit it. Inherited
+context can only fail a write. It never exempts one from the client's fence, in `_core/fence.py`.
 """
 from __future__ import annotations
 
 import contextvars
 import enum
+import os
+import re
 import sys
 import threading
-from typing import TYPE_CHECKING, Any, Dict, List, Optional, Protocol, Sequence, Tuple, Union
+from typing import TYPE_CHECKING, Any, List, Optional, Protocol, Sequence, Tuple, Union
 
 from ._core.grants import Hold
 from ._core.prefix import Prefix
-from ._fork import Inheritable
-from .cancel import active_scopes
+from ._core.request import Guards
 from .errors import Error, make_error
 
 if TYPE_CHECKING:
-    from ._base import BaseGrant
+    from ._base import BaseClient, BaseGrant
 
 IMPOSSIBLE_TOKEN = (1 << 63) - 1
-BLOCKED = ("/", 0)  # as a guard: the caller cannot release the grants of the guards after it
+_OUTER_LOCK = re.compile(r"([0-9a-f]{1,16}) ([0-9]{1,19}) (/.*)")
 
 
 class HasToken(Protocol):
@@ -40,29 +42,26 @@ class GuardMode(enum.Enum):
 
 IMPLICIT = GuardMode.IMPLICIT
 UNGUARDED = GuardMode.UNGUARDED
-"""As a `guard`, this exempts a write from the guards of the enclosing blocks."""
+"""As a `guard`, this exempts a call from the client's fence and from the enclosing blocks."""
 
 OneGuard = Union[HasToken, Tuple[str, int]]
 Guard = Union[OneGuard, Sequence[OneGuard], GuardMode]
 """A grant, a ``(path, token)`` pair, a list of these, or `UNGUARDED`."""
-Nodes = Sequence[Tuple[str, int]]  # guards as they are sent
-BARE: Nodes = []  # recognized by identity: the application has given no guard, and no opt-out
-OPTED_OUT: Nodes = []  # recognized likewise
+OPTED_OUT = Guards(is_unguarded=True)
 
 
 class Fence:
-    """Makes a grant guard the caller's writes, until `remove`."""
+    """Makes a grant guard the caller's writes, until `remove`. It replaces ended blocks' fences."""
 
-    def __init__(self, grant: Optional[BaseGrant], owner: object = None) -> None:
-        self.owner = owner  # the thread or task of a block
+    def __init__(self, grant: Optional[BaseGrant]) -> None:
+        self.owner = _caller()
         self.grant = grant  # None while an acquisition is pending
         if grant:
             grant._hold.is_loose = False
-        self.is_lifted = False  # only a loss or a failure still fails the writes
+        self.is_lifted = False  # the writes fail only if the grant was taken away
         self.is_removed = False
-        self.failure = ""  # the class of the exception that has ended the block
         self._token: Optional[contextvars.Token[None]] = _origin.set(None)
-        _fences.set((*(f for f in _fences.get() if not f.is_lifted or f.failure or f.loss()), self))
+        _fences.set((*(fence for fence in _fences.get() if not fence.is_removed), self))
 
     def hold(self) -> Optional[Hold]:
         hold = self.grant._hold if self.grant else None
@@ -70,17 +69,8 @@ class Fence:
             hold = hold.successor
         return hold
 
-    def loss(self) -> Optional[Error]:
-        hold = self.hold()
-        return hold.loss() if hold else None
-
-    def fail(self, error: Optional[BaseException]) -> None:
-        if error is not None and not isinstance(error, GeneratorExit):  # that is only a `break`
-            self.failure = type(error).__name__
-
-    def remove(self, error: Optional[BaseException] = None) -> None:
-        """Frees the caller. The tasks that it has started keep failing after a loss or an error."""
-        self.fail(error)
+    def remove(self) -> None:
+        """Frees the caller. The tasks that it has started keep failing after a loss."""
         self.is_lifted = self.is_removed = True
         if not self.leave_origin():
             self._leave()
@@ -114,6 +104,10 @@ def is_in_block() -> bool:
     return bool(_fences.get())
 
 
+def is_inside(grant: object) -> bool:
+    return any(fence.grant is grant for fence in _fences.get())
+
+
 def leave_all_blocks() -> None:
     _fences.set(())
 
@@ -125,100 +119,105 @@ def lift(hold: Hold) -> None:
             fence.is_lifted = True
 
 
-def fail(grant: object, error: BaseException) -> None:
-    """The code of the caller's block has failed, although the block will not see the exception."""
+def remove_fences(grant: BaseGrant) -> None:
     for fence in _fences.get():
         if fence.grant is grant:
-            fence.fail(error)
+            fence.remove()
 
 
-def remove_fences(grant: BaseGrant, error: Optional[BaseException]) -> None:
-    for fence in _fences.get():
-        if fence.grant is grant:
-            fence.remove(error)
+def outer_locks() -> List[Tuple[str, int, str]]:
+    """Returns the grants of the `tidelock lock` commands around this process."""
+    lines = filter(None, os.environ.get("TIDELOCK_GUARDS", "").split("\n"))
+    matches = [_OUTER_LOCK.fullmatch(line) for line in lines]
+    if not all(matches):
+        raise make_error("config", "TIDELOCK_GUARDS is damaged: pass it on unchanged, or unset it")
+    return [(match[3], int(match[2]), match[1]) for match in matches if match]
 
 
-def enclosing(client: object) -> List[Hold]:
-    """Returns the holds that guard the caller's writes, or raises if one of them has ended."""
-    holds = []
-    for fence in _fences.get():
-        grant, hold = fence.grant, fence.hold()
-        if not grant or not hold or grant.client is not client or grant._driver.forked:
-            continue
-        is_lifted = fence.is_lifted  # read first, because another thread sets it after `failure`
-        loss = hold.loss()
-        if loss or fence.failure or hold.ended and not is_lifted:
-            if not fence.leave_origin():
-                raise _fenced(hold, loss, fence.failure)
-        elif not is_lifted:
-            holds.append(hold)
-    return holds
-
-
-def of_blocked_caller(client: object) -> Nodes:
-    """Returns the guards that tell the leader which grants stay held during an unlimited wait."""
-    if not _fences.get() or active_scopes.get():
-        return ()
-    task = _current_task()
-    owners = (threading.get_ident(), task) if task else (threading.get_ident(),)
-    held = enclosing(client)
-    nodes = [(path, hold.token) for fence in _fences.get() if fence.owner in owners
-             for hold in held if hold is fence.hold() for path in hold.paths]
-    if not nodes or task and _may_time_out(task):
-        return ()
-    return [BLOCKED, *dict.fromkeys(nodes)]
-
-
-def _may_time_out(task: Any) -> bool:
-    """Whether the loop has a timer other than a sleep or a client's. There is no public way to ask.
-
-    Any such timer may end the task, because a cancellation passes through `gather` and `wait_for`.
-    """
-    timers = getattr(task.get_loop(), "_scheduled", None)
-    if timers is None:
-        return True
-    callbacks = (getattr(timer, "_callback", None) for timer in timers if not timer.cancelled())
-    return any(getattr(callback, "__name__", "") != "_set_result_unless_cancelled"
-               and not isinstance(getattr(callback, "__self__", None), Inheritable)
-               for callback in callbacks)
-
-
-def _current_task() -> object:
+def running_loop() -> Any:
     try:
-        return sys.modules["asyncio"].current_task()
+        return sys.modules["asyncio"].get_running_loop()
     except (KeyError, AttributeError, RuntimeError):  # asyncio is not loaded, or has no loop here
         return None
 
 
-def _fenced(hold: Hold, loss: Optional[Error], failure: str) -> Error:
-    if hold.session.engine.closing:
+def _caller() -> object:
+    loop = running_loop()
+    return loop and sys.modules["asyncio"].current_task(loop) or threading.get_ident()
+
+
+def enclosing(client: BaseClient, is_acquisition: bool = False,
+              only_its_own: bool = False) -> Tuple[List[Hold], List[Hold]]:
+    """Returns the holds of the caller's own blocks, and the inherited ones, of any client.
+
+    It raises if one was taken away. Only a running block of this client fails an acquisition.
+    """
+    own: List[Hold] = []
+    inherited: List[Hold] = []
+    engine = client._driver.engine if client._driver else None
+    cluster = engine.link.pin.founding if engine else 0  # if it is unknown, the leader decides
+    for fence in _fences.get():
+        hold, is_lifted = fence.hold(), fence.is_lifted
+        if not fence.grant or not hold or fence.grant._driver.forked:
+            continue
+        theirs = hold.session.engine
+        is_foreign = theirs is not engine
+        if is_foreign and (only_its_own or cluster not in (0, theirs.link.pin.founding)):
+            continue
+        if is_lifted and hold.is_released() or fence.leave_origin() \
+                or is_acquisition and fence.is_removed:
+            continue
+        has_ended = hold.loss() or hold.ended and (hold.is_recalled or not is_lifted)
+        if has_ended and cluster and not (is_acquisition and is_foreign):
+            raise _fenced(hold, not is_foreign)
+        is_own = cluster and not is_lifted and fence.owner == _caller()
+        (own if is_own else inherited).append(hold)
+    return own, inherited
+
+
+def _fenced(hold: Hold, is_of_caller: bool) -> Error:
+    if is_of_caller and hold.session.engine.closing:
         return make_error("closed", "this client was closed")
-    if failure and not loss:
-        return make_error("guard_failed", (
-            f"this code was started under the lock or other grant {hold.shown_path}, by a block "
-            f"that has failed with {failure}: start it outside the block, or pass "
-            "guard=tidelock.UNGUARDED"))
+    loss = hold.loss()
+    how = f"lost ({loss})" if loss else "handed over" if hold.is_recalled \
+        else "released by a commit, or by another thread or task"
     error = make_error("guard_failed", (
-        f"this code runs under the lock or other grant {hold.shown_path}, which was "
-        f"{f'lost ({loss})' if loss else 'released by a commit, or by another thread or task'}: "
+        f"this code was started under the lock or other grant {hold.shown_path}, which was {how}: "
         "end its block or release its mutex first, or pass guard=tidelock.UNGUARDED"))
     error.__cause__ = loss
     return error
 
 
-def resolve(client: object, prefix: Prefix, guard: Guard) -> Nodes:
-    """Returns all nodes that guard a write of the caller."""
+def of_write(client: BaseClient, guard: Guard) -> Guards:
+    if guard is IMPLICIT and not client._bound and not _fences.get():
+        return client._bare
+    if client._bound or guard is UNGUARDED:
+        return of_acquisition(client, guard)
+    nodes = [] if guard is IMPLICIT else _explicit(client._prefix, guard)
+    # A grant of this client shows that the write does not belong to another client's block.
+    own, inherited = enclosing(client, False, getattr(guard, "client", None) is client)
+    nodes = [*((path, hold.token) for hold in own for path in hold.paths), *nodes]
+    return Guards(list(dict.fromkeys(nodes)), inherited, [*own, *inherited], client._bare.outer,
+                  True, not nodes)
+
+
+def of_acquisition(client: BaseClient, guard: Guard) -> Guards:
+    """The enclosing blocks do not guard it, because a block's task may wait for its lock."""
+    nodes = [] if guard is IMPLICIT or guard is UNGUARDED else _explicit(client._prefix, guard)
+    if client._bound:
+        bound, loss = client._bound._hold, client._bound.error
+        if loss or bound.ended:
+            raise make_error("guard_failed", (
+                f"the lock or other grant {bound.shown_path}, which guards this call, was "
+                f"{f'lost ({loss})' if loss else 'released'}"))
+        nodes = [*((path, bound.token) for path in bound.paths), *nodes]
     if guard is UNGUARDED:
-        return OPTED_OUT
-    if not _fences.get():
-        return BARE if guard is IMPLICIT else _explicit(prefix, guard)
-    nodes: Dict[Tuple[str, int], None] = {}
-    for hold in enclosing(client):
-        for path in hold.paths:
-            nodes[path, hold.token] = None
-    if guard is IMPLICIT:
-        return list(nodes) or BARE
-    return [*nodes, *(node for node in _explicit(prefix, guard) if node not in nodes)]
+        return OPTED_OUT._replace(nodes=nodes)
+    if client._bound:  # the loss of another grant does not affect a guarded view
+        held = [hold for fence in _fences.get() if not fence.is_lifted and (hold := fence.hold())]
+        return Guards(nodes, (), held, client._bare.outer)
+    own, inherited = enclosing(client, True) if _fences.get() else ((), ())
+    return Guards(nodes, (), [*own, *inherited], client._bare.outer)
 
 
 def _explicit(prefix: Prefix, guard: Any) -> List[Tuple[str, int]]:

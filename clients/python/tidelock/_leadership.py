@@ -43,7 +43,7 @@ class Candidate:
     @contextlib.contextmanager
     def serving(self, term: BaseGrant, owner: object) -> Iterator[None]:
         """Guards the body of the loop, makes `close` wait for it, and resigns after it."""
-        hold, fence = term._hold, Fence(term, owner)
+        hold, fence = term._hold, Fence(term)
         grants, block, began = self.driver.engine.grants, Block(hold, owner), clock()
         try:
             grants.blocks[block] = None

@@ -13,9 +13,9 @@ from ._built_ins import describe_call, kind_of
 from ._core.engine import Options
 from ._core.grants import Hold
 from ._core.prefix import PATH
-from ._core.request import Batch, Control, Request, Write, cleanup_call
+from ._core.request import NO_GUARDS, Batch, Control, Guards, Request, Write, cleanup_call
 from ._core.timers import clock
-from ._guards import BARE, OPTED_OUT, Nodes, is_in_block, lift
+from ._guards import is_in_block, lift
 from .errors import Error, copy_error, make_error, name_subject
 from .values import Data, DeadLetter, Leader, Member, Node, Version
 
@@ -44,7 +44,7 @@ def deadline(timeout: Optional[float]) -> Optional[float]:
     return None if timeout is None else clock() + seconds("timeout", timeout)
 
 
-def client_options(session: Optional[float], reopen_session: Optional[bool], timeout: float,
+def client_options(session: Optional[float], reopen_session: bool, timeout: float,
                    request_timeout: Optional[float]) -> Options:
     session_s = seconds("session", session or 0, "config")
     if session and not SESSION_S_MIN <= session_s <= SESSION_S_MAX:
@@ -52,9 +52,7 @@ def client_options(session: Optional[float], reopen_session: Optional[bool], tim
                                        f"{SESSION_S_MAX} seconds, not {session!r}")
     if request_timeout is not None:
         request_timeout = seconds("request_timeout", request_timeout, "config")
-    is_default = reopen_session is None
-    return Options(math.ceil(session_s * 1000),
-                   bool(is_default or reopen_session) and session_s > 0, is_default,
+    return Options(math.ceil(session_s * 1000), reopen_session is not False and session_s > 0,
                    math.inf if timeout is None else seconds("timeout", timeout, "config"),
                    request_timeout)
 
@@ -87,20 +85,26 @@ def read_request(method: str, args: Sequence[Any], options: Dict[str, Any],
     return request
 
 
-def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], guard: Nodes,
+def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], guard: Guards,
                   timeout: Optional[float], wait: Optional[float] = None) -> Write:
-    if guard:
-        options["guard"] = guard
+    if guard.nodes:
+        options["guard"] = guard.nodes
     request = Write(method, args, options, wait)
-    request.deadline, request.is_bare = deadline(timeout), guard is BARE
-    request.is_unguarded = guard is OPTED_OUT
+    request.deadline, request.guards = deadline(timeout), guard
+    request.is_unguarded = guard.is_unguarded
     if method == "call" and len(args) == 2 and isinstance(args[0], str):
         request.function, request.may_wait = args[0], True
         describe_call(request, args[0], args[1] if isinstance(args[1], dict) else {})
+        if request.kind:  # it may be held back, and a release may overtake it
+            request.guards = guard._replace(is_bare=False)
+    elif method in ("create", "delete", "delete_tree"):
+        request.changes = [(method, *args, options)]
+    elif method == "multi" and args and isinstance(args[0], (list, tuple)):
+        request.changes = [op if op and isinstance(op, (list, tuple)) else [""] for op in args[0]]
     return request
 
 
-def _waiting_call(function: str, args: Any, wait: Optional[float], guard: Nodes = (),
+def _waiting_call(function: str, args: Any, wait: Optional[float], guard: Guards = NO_GUARDS,
                   timeout: Optional[float] = None) -> Write:
     limit = math.inf if wait is None else seconds("wait", wait)
     request = write_request("call", (function, args), {}, guard, timeout,
@@ -154,21 +158,18 @@ def _listing(next_request: Callable[[List[Any], Dict[str, Any]], Request]) -> Op
         request = next_request([], {})
         first = yield request
         pages = [first.get("value", first)]
-        options = _given(snapshot=first.get("snapshot"))  # a server of release 0.4.0 has none
         while pages[-1]["more"]:
             try:
-                result = yield next_request(pages, dict(options))
+                result = yield next_request(pages, {"snapshot": first["snapshot"]})
             except Error as error:
                 if error.name != "bad_option":  # the snapshot has ended
                     raise
                 break
-            if "stat" in first and result["stat"]["pzxid"] != first["stat"]["pzxid"]:
-                break
             pages.append(result.get("value", result))
         else:
             return pages
-    raise name_subject(make_error("busy", "the nodes kept changing during the listing: retry, and "
-                                          "upgrade servers older than 0.5.0"), *request.subject())
+    raise name_subject(make_error("busy", "the listing's snapshot ended too often: retry"),
+                       *request.subject())
 
 
 def _query_pages(function: str, args: Dict[str, Any],
@@ -189,27 +190,27 @@ def children(path: str, timeout: Optional[float]) -> Operation[List[str]]:
     return [name for page in (yield from _listing(next_request)) for name in page["children"]]
 
 
-def create(path: str, data: Data, options: Dict[str, Any], guard: Nodes,
+def create(path: str, data: Data, options: Dict[str, Any], guard: Guards,
            timeout: Optional[float]) -> Operation[str]:
     created: str = (yield write_request("create", (path, data), options, guard, timeout))["path"]
     return created
 
 
-def set_data(path: str, data: Data, version: int, guard: Nodes,
+def set_data(path: str, data: Data, version: int, guard: Guards,
              timeout: Optional[float]) -> Operation[int]:
     done = yield write_request("set", (path, data), {"version": version}, guard, timeout)
     new_version: int = done["stat"]["version"]
     return new_version
 
 
-def delete(path: str, version: int, guard: Nodes, timeout: Optional[float]) -> Operation[None]:
+def delete(path: str, version: int, guard: Guards, timeout: Optional[float]) -> Operation[None]:
     yield write_request("delete", (path,), {"version": version}, guard, timeout)
 
 
 # --- recipes ---
 
 
-def call(function: str, args: Any, wait: Optional[float], back: str, guard: Nodes,
+def call(function: str, args: Any, wait: Optional[float], back: str, guard: Guards,
          timeout: Optional[float]) -> Operation[Any]:
     def give_back(value: Any) -> Write:
         write = cleanup_call(back, value)
@@ -222,7 +223,7 @@ def call(function: str, args: Any, wait: Optional[float], back: str, guard: Node
     return (yield request)["value"]
 
 
-def _update(function: str, args: Dict[str, Any], guard: Nodes,
+def _update(function: str, args: Dict[str, Any], guard: Guards,
             timeout: Optional[float]) -> Operation[Any]:
     """Calls a function that never waits."""
     request = write_request("call", (function, args), {}, guard, timeout)
@@ -243,7 +244,7 @@ def query(function: str, args: Any, until: Optional[float]) -> Operation[Any]:
 
 
 def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
-            opens_session: bool = False, guard: Nodes = ()) -> Operation[Hold]:
+            opens_session: bool = False, guard: Guards = NO_GUARDS) -> Operation[Hold]:
     request = _waiting_call(function, args, wait, guard)
     request.opens_session = opens_session
     hold = yield from _hold(request, release)
@@ -254,16 +255,17 @@ def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
 
 
 def try_acquire(function: str, args: Optional[Dict[str, Any]], timeout: Optional[float],
-                release: str = "") -> Operation[Optional[Hold]]:
+                release: str, guard: Guards) -> Operation[Optional[Hold]]:
     if not isinstance(args, (dict, type(None))):
         raise make_error("bad_params", f"the arguments must be a dict, not {type(args).__name__}")
-    request = write_request("call", (function, {**(args or {}), "try": True}), {}, (), timeout)
+    request = write_request("call", (function, {**(args or {}), "try": True}), {}, guard, timeout)
     request.may_wait = False
     return _hold(request, release)
 
 
-def convert(function: str, hold: Hold, wait: Optional[float]) -> Operation[Hold]:
-    request = _waiting_call(function, {"path": hold.path, "token": hold.token}, wait)
+def convert(function: str, hold: Hold, wait: Optional[float], guard: Guards) -> Operation[Hold]:
+    guard = guard._replace(holding=[other for other in guard.holding if other is not hold])
+    request = _waiting_call(function, {"path": hold.path, "token": hold.token}, wait, guard)
     request.replaces = hold
     converted = yield from _hold(request)
     assert converted
@@ -280,9 +282,9 @@ def _hold(request: Write, release: str = "") -> Operation[Optional[Hold]]:
     hold: Optional[Hold] = yield request
     if not hold:
         return None
-    hold.is_loose = True  # before the check, so that no expiry can come in between
+    hold.is_loose = True
     if not is_held(hold):  # the process was paused after the response had arrived
-        hold.is_loose = False
+        hold.lift_fence()
         cause = loss(hold)
         if cause.name != "no_node":
             raise name_subject(cause, *request.subject())
@@ -351,7 +353,7 @@ def loss_before_release(hold: Hold, release: Write) -> Optional[Error]:
 
 def proclaim(hold: Hold, value: str, timeout: Optional[float]) -> Operation[None]:
     args = {"path": hold.path, "token": hold.token, "value": value}
-    yield from _update("election.proclaim", args, (), timeout)
+    yield from _update("election.proclaim", args, NO_GUARDS, timeout)
 
 
 def leader(path: str, until: Optional[float]) -> Operation[Optional[Leader]]:
@@ -385,7 +387,7 @@ def config_get(path: str, version: Optional[int],
     return as_version(found) if found else None
 
 
-def config_put(path: str, data: Data, version: Optional[int], keep: Optional[int], guard: Nodes,
+def config_put(path: str, data: Data, version: Optional[int], keep: Optional[int], guard: Guards,
                timeout: Optional[float]) -> Operation[int]:
     _check_data(data)
     args = _given(path=path, data=data, version=version, keep=keep)
@@ -393,7 +395,7 @@ def config_put(path: str, data: Data, version: Optional[int], keep: Optional[int
     return stored
 
 
-def config_rollback(path: str, version: int, guard: Nodes,
+def config_rollback(path: str, version: int, guard: Guards,
                     timeout: Optional[float]) -> Operation[int]:
     args = {"path": path, "version": version}
     stored: int = (yield from _update("config.rollback", args, guard, timeout))["version"]
@@ -407,12 +409,12 @@ def item_args(path: str, data: Data, priority: Optional[int], max_size: Optional
                   delay=_milliseconds("delay", delay), max_attempts=max_attempts)
 
 
-def queue_add(args: Dict[str, Any], guard: Nodes, timeout: Optional[float]) -> Operation[str]:
+def queue_add(args: Dict[str, Any], guard: Guards, timeout: Optional[float]) -> Operation[str]:
     added = yield from _update("queue.add", args, guard, timeout)
     return as_text(added.get("id") or added["item"])
 
 
-def queue_by_id(function: str, outcome: str, args: Dict[str, Any], item_id: str, guard: Nodes,
+def queue_by_id(function: str, outcome: str, args: Dict[str, Any], item_id: str, guard: Guards,
                 timeout: Optional[float]) -> Operation[bool]:
     if not isinstance(item_id, str):
         raise make_error("bad_params",
@@ -427,7 +429,7 @@ def claim_args(path: str, lease: Optional[float]) -> Dict[str, Any]:
 def claim_extend(hold: Hold, timeout: Optional[float]) -> Operation[None]:
     args, sent = {"path": hold.path, "token": hold.token}, clock()
     require_held(hold)
-    if not (yield from _update("queue.extend", args, (), timeout))["extended"]:
+    if not (yield from _update("queue.extend", args, NO_GUARDS, timeout))["extended"]:
         raise lock_lost(hold, hold.deleted())
     require_held(hold)
     if hold.lease:
@@ -438,13 +440,14 @@ def claim_retry(hold: Hold, delay: float, error: Union[str, bytes, None],
                 timeout: Optional[float]) -> Operation[bool]:
     args = _given(path=hold.path, token=hold.token, delay=_milliseconds("delay", delay),
                   error=error)
-    request = write_request("call", ("queue.retry", args), {}, (), timeout)
+    request = write_request("call", ("queue.retry", args), {}, NO_GUARDS, timeout)
     request.may_wait, request.replaces = False, hold
     if not is_held(hold):
-        hold.is_loose = False  # the caller has finished with the claim
+        hold.lift_fence()  # the caller has finished with the claim
     require_held(hold)
     result = (yield request)["value"]
     if not result["returned"]:
+        hold.lift_fence()
         raise lock_lost(hold, hold.deleted())
     hold.ended_with = "queue.give_back"
     lift(hold)
@@ -467,7 +470,7 @@ def counter_get(path: str, timeout: Optional[float]) -> Operation[int]:
     return value
 
 
-def counter_update(function: str, guard: Nodes, timeout: Optional[float],
+def counter_update(function: str, guard: Guards, timeout: Optional[float],
                    **args: Any) -> Operation[int]:
     value: int = (yield from _update(function, _given(**args), guard, timeout))["value"]
     return value
@@ -485,9 +488,9 @@ def join_args(path: str, member: str, data: str, state: str, take_over: bool,
             **_given(health_timeout=_milliseconds("health_timeout", health_timeout))}
 
 
-def join(args: Dict[str, Any], timeout: Optional[float],
-         opens_session: bool = False) -> Operation[Hold]:
-    request = write_request("call", ("registry.join", args), {}, (), timeout)
+def join(args: Dict[str, Any], timeout: Optional[float], opens_session: bool = False,
+         guard: Guards = NO_GUARDS) -> Operation[Hold]:
+    request = write_request("call", ("registry.join", args), {}, guard, timeout)
     request.may_wait, request.opens_session = False, opens_session
     hold = yield from _hold(request)
     assert hold
@@ -497,12 +500,12 @@ def join(args: Dict[str, Any], timeout: Optional[float],
 def member_update(hold: Hold, path: str, member: str, data: Optional[str], state: Optional[str],
                   timeout: Optional[float]) -> Operation[None]:
     args = _given(path=path, id=member, data=data, state=state)
-    yield from _update("registry.update", args, [(hold.path, hold.token)], timeout)
+    yield from _update("registry.update", args, Guards([(hold.path, hold.token)]), timeout)
 
 
 def heartbeat(hold: Hold, timeout: Optional[float]) -> Operation[None]:
     args = {"path": hold.path, "token": hold.token}
-    yield from _update("registry.heartbeat", args, [(hold.path, hold.token)], timeout)
+    yield from _update("registry.heartbeat", args, Guards([(hold.path, hold.token)]), timeout)
 
 
 def as_member(found: Dict[str, Any]) -> Member:

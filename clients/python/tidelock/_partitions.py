@@ -17,7 +17,7 @@ from . import _operations as ops
 from ._base import BaseClient, Driver, describe_failure
 from ._core.grants import Hold
 from ._core.loops import PAUSE_S_MIN, Loop
-from ._core.request import Pause
+from ._core.request import NO_GUARDS, Pause
 from ._core.timers import clock
 from ._operations import Operation
 from .cancel import CancelScope, active_scopes
@@ -37,6 +37,7 @@ class _Slot:
         self.earlier = [slot for slot in owner.slots if slot.number == number]
         self.backoff = Loop(owner.engine, "partitions", owner.path, is_listed=False)
         self.next_at, self.is_stopped = 0.0, False
+        self.hold: Optional[Hold] = None
 
     def acquire(self) -> Operation[Optional[Hold]]:
         """Returns the partition's next grant, or None once the slot has to end."""
@@ -47,8 +48,9 @@ class _Slot:
                     yield Pause(self.next_at)
                     self.next_at = 0.0
                     continue
-                _guards.enclosing(self.owner.client)
-                return (yield from ops.acquire("partitions.acquire", args, None))
+                _guards.enclosing(self.owner.client, True)
+                self.hold = yield from ops.acquire("partitions.acquire", args, None)
+                return self.hold
             except Error as error:
                 if self.is_stopped or self.owner.engine.closing:
                     break
@@ -73,7 +75,9 @@ class _Slot:
         raise NotImplementedError
 
     def stop(self) -> None:
-        raise NotImplementedError
+        self.is_stopped = True
+        if self.hold and not self.hold.ended:
+            self.hold.is_recalled = True
 
     def has_ended(self) -> bool:
         raise NotImplementedError
@@ -98,19 +102,19 @@ class _Partitions(Generic[S]):
         """Returns the next membership, or None once the client is closed."""
         def attempt() -> Operation[Hold]:
             self.loop.wait()
-            _guards.enclosing(self.client)
+            _guards.enclosing(self.client, True)
             return ops.acquire("partitions.join", {"path": self.path, "count": self.count}, None,
                                opens_session=True)
 
         member = yield from self._retried("partitions.join", attempt, lambda: True)
         if member:
-            member.is_loose = False
+            member.lift_fence()
         return member
 
     def follow(self, member: Hold) -> Operation[None]:
         """Starts and stops the slots, until the membership is lost or the client is closed."""
         def attempt() -> Operation[Any]:
-            return ops.call("partitions.assigned", args, None, "", (), None)
+            return ops.call("partitions.assigned", args, None, "", NO_GUARDS, None)
 
         args = {"path": self.path, "member": member.token}
         try:
@@ -161,7 +165,7 @@ class _ThreadSlot(_Slot):
                          name=f"tidelock-partition-{self.number}", daemon=True).start()
 
     def stop(self) -> None:
-        self.is_stopped = True
+        super().stop()
         self.scope.cancel()
         if self.partition:
             self.partition.stopping.set()

@@ -19,10 +19,11 @@ from ._access import Access, Target
 from ._callbacks import Callbacks
 from ._core.connection import Connection
 from ._core.engine import Engine
-from ._core.request import Close, Request
+from ._core.request import Close, Request, Write
 from ._core.shutdown import BLOCKS_S, CLOSE_S
 from ._core.timers import clock
 from ._fork import Inheritable
+from ._guards import running_loop
 from ._log import log_later
 from ._operations import Operation
 from ._sockets import as_rejection, open_socket, survey, would_block
@@ -35,6 +36,20 @@ SLEEP_S_MAX = 3600
 LINGER_S = 1  # for the library's threads to end
 EVENTS_PAUSE_S = 0.02  # starting a thread for each event would cost as much as a request
 _drivers: weakref.WeakSet[ThreadDriver] = weakref.WeakSet()
+
+
+def would_block_loop() -> Error:
+    return make_error("bad_params", "this call has to wait for other clients, which would block "
+                                    "the thread's event loop: use AsyncClient, or another thread")
+
+
+def _forbid_wait(call: Request) -> bool:
+    """A call may not wait on an event loop, whose other tasks may hold what it waits for."""
+    if not isinstance(call, Write) or call.is_release or not running_loop() \
+            or call.wait_until is not None and call.wait_until <= clock():
+        return False
+    call.extra = {"timeout_ms": 1}
+    return True
 
 
 class _Waker:
@@ -146,6 +161,7 @@ class ThreadDriver(Inheritable):
 
     def perform(self, request: Request, command: Callable[..., object], *args: Any) -> Any:
         """Posts a command that finishes the request, and returns the request's result."""
+        is_limited = request.may_wait and _forbid_wait(request)
         finished = self.latch(request)
         scopes = () if request.uncancellable else scopes_of(request.is_unguarded)
         if scopes:
@@ -165,6 +181,8 @@ class ThreadDriver(Inheritable):
             for scope in scopes:
                 scope._waiters.discard(withdraw)
         if request.error:
+            if is_limited and request.error.name == "timeout" and not request.error.maybe_done:
+                raise would_block_loop()
             raise request.error
         return request.result
 

@@ -16,6 +16,7 @@ from ._core.loops import Loop
 from ._core.request import Pause, Request, cleanup_call
 from ._core.timers import clock
 from ._operations import Operation
+from ._thread_driver import would_block_loop
 from .cancel import CancelScope, active_scopes
 from .errors import Error, make_error
 from .grants import Claim, require_plain
@@ -50,7 +51,7 @@ class _Worker:
                     yield Pause(next_at)
                 if not self.running:
                     self.loop.wait()
-                _guards.enclosing(self.owner)
+                _guards.enclosing(self.owner, True)
                 return (yield from ops.acquire("queue.claim", self.args, None, opens_session=True))
             except Error as error:
                 if self.engine.closing:
@@ -62,7 +63,7 @@ class _Worker:
     def may_start(self, claim: BaseClaim, is_stopped: bool) -> bool:
         """Otherwise it gives the item back unused, and the next `claim` ends the slot."""
         try:
-            _guards.enclosing(self.owner)
+            _guards.enclosing(self.owner, True)
         except Error:
             is_stopped = True
         if is_stopped:
@@ -78,7 +79,6 @@ class _Worker:
 
     def retry(self, claim: BaseClaim, error: Exception) -> Operation[None]:
         """Ends a failed attempt, unless the claim has already ended."""
-        _guards.fail(claim, error)
         if not claim.held:
             return
         delay = min(self.retry_delay * 2.0 ** min(max(claim.attempts, 1) - 1, 64),
@@ -113,6 +113,8 @@ class ThreadWorker(_Worker):
     def __init__(self, client: Client, path: str, handler: Callable[[Claim], object],
                  concurrency: int, lease: Optional[float], retry_delay: float) -> None:
         require_plain(handler, "the handler")
+        if _guards.running_loop():
+            raise would_block_loop()
         self.client, self.driver, self.handler = client, client._current(), handler
         super().__init__(client, self.driver, path, concurrency, lease, retry_delay)
         self.stop = CancelScope()

@@ -43,7 +43,7 @@ class AsyncClient(BaseClient):
 
     def __init__(self, servers: Servers = "", *, access: File = "", cluster: str = "",
                  session: Optional[float] = 10, timeout: float = 10,
-                 request_timeout: Optional[float] = None, reopen_session: Optional[bool] = None,
+                 request_timeout: Optional[float] = None, reopen_session: bool = True,
                  name: str = "", ignore_distance: bool = False, lazy: bool = False,
                  prefix: str = "", credentials: Credentials = None,
                  telemetry: Optional[TelemetryHook] = None) -> None:
@@ -58,7 +58,8 @@ class AsyncClient(BaseClient):
     async def connect(self, *, timeout: Optional[float] = None) -> None:
         """Waits for a connection, and opens a new session if there is none.
 
-        It also reopens a client that was closed, or inherited from the parent process.
+        It also reopens a client that was closed, or inherited from the parent process. It
+        acknowledges the loss of ephemeral nodes, which otherwise fails later writes.
         """
         driver = self._driver
         operation = ops.connect(self._options.timeout if timeout is None else timeout)
@@ -135,8 +136,8 @@ class AsyncClient(BaseClient):
 
         The options are `parents`, `ephemeral`, `sequential`, `container`, `ttl_ms` and `linger_ms`.
         """
-        path, guard = self._full(path, options.get("sequential")), self._guard(guard)
-        return self._prefix.strip(await self._run(ops.create(path, data, options, guard, timeout)))
+        path, guards = self._full(path, options.get("sequential")), self._guard(guard)
+        return self._prefix.strip(await self._run(ops.create(path, data, options, guards, timeout)))
 
     async def set(self, path: str, data: Data, version: int = -1, guard: Guard = IMPLICIT, *,
                   timeout: Optional[float] = None) -> int:
@@ -180,25 +181,29 @@ class AsyncClient(BaseClient):
     # --- locks ---
 
     def mutex(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
-              delay: Optional[float] = None, max_hold: Optional[float] = None) -> AsyncMutex:
+              delay: Optional[float] = None, max_hold: Optional[float] = None,
+              guard: Guard = IMPLICIT) -> AsyncMutex:
         """Returns a reusable lock, without acquiring it. The options are those of `lock`.
 
         With `reentrant`, the task that holds the lock, and no other, may acquire it again.
         """
-        return AsyncMutex(self, path, wait, reentrant, delay, max_hold)
+        return AsyncMutex(self, path, wait, reentrant, delay, max_hold, guard)
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
-             delay: Optional[float] = None,
-             max_hold: Optional[float] = None) -> Acquisition[AsyncGrant]:
+             delay: Optional[float] = None, max_hold: Optional[float] = None,
+             guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
         """Waits for an exclusive lock.
 
         Without `reentrant`, a second acquisition by this client waits for the first one's release.
         With it, all tasks of this client count as the same holder. `delay` is how long the lock
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
         the grant reports that before another client can acquire it.
+
+        A task that a block has started, but does not await, passes ``guard=UNGUARDED``. Otherwise
+        a wait for that block's lock counts as a deadlock.
         """
         args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
-        return acquisition(self, AsyncGrant, self._waiting("lock.acquire", args, wait))
+        return acquisition(self, AsyncGrant, self._waiting("lock.acquire", args, wait, guard))
 
     @must_be_awaited
     async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
@@ -206,18 +211,18 @@ class AsyncClient(BaseClient):
                        timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock`, but returns None if the lock is not free."""
         args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
-        hold = await self._acquire(ops.try_acquire("lock.acquire", args, timeout))
+        hold = await self._run(self._trying("lock.acquire", args, timeout))
         return AsyncGrant(self, hold) if hold else None
 
     def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
-                 delay: Optional[float] = None,
-                 max_hold: Optional[float] = None) -> Acquisition[AsyncGrant]:
+                 delay: Optional[float] = None, max_hold: Optional[float] = None,
+                 guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
         """Waits for up to 64 locks, and acquires them in one transaction, without deadlock.
 
         The grant is lost when any of them is. As a guard, it covers them all.
         """
         args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
-        return acquisition(self, AsyncGrant, self._waiting("lock.acquire_all", args, wait))
+        return acquisition(self, AsyncGrant, self._waiting("lock.acquire_all", args, wait, guard))
 
     @must_be_awaited
     async def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
@@ -225,65 +230,65 @@ class AsyncClient(BaseClient):
                            timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock_all`, but returns None unless all locks are free."""
         args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
-        hold = await self._acquire(ops.try_acquire("lock.acquire_all", args, timeout))
+        hold = await self._run(self._trying("lock.acquire_all", args, timeout))
         return AsyncGrant(self, hold) if hold else None
 
-    def read_lock(self, path: str, wait: Optional[float] = None, *,
-                  reentrant: bool = False) -> Acquisition[AsyncReadLock]:
+    def read_lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+                  guard: Guard = IMPLICIT) -> Acquisition[AsyncReadLock]:
         """Waits for shared access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return acquisition(self, AsyncReadLock, self._waiting("rwlock.read", args, wait))
+        return acquisition(self, AsyncReadLock, self._waiting("rwlock.read", args, wait, guard))
 
     @must_be_awaited
     async def try_read_lock(self, path: str, *, reentrant: bool = False,
                             timeout: Optional[float] = None) -> Optional[AsyncReadLock]:
         """Like `read_lock`, but returns None instead of waiting."""
-        hold = await self._acquire(
-            ops.try_acquire("rwlock.read", ops.lock_args(self._full(path), reentrant), timeout))
+        hold = await self._run(
+            self._trying("rwlock.read", ops.lock_args(self._full(path), reentrant), timeout))
         return AsyncReadLock(self, hold) if hold else None
 
-    def write_lock(self, path: str, wait: Optional[float] = None, *,
-                   reentrant: bool = False) -> Acquisition[AsyncWriteLock]:
+    def write_lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+                   guard: Guard = IMPLICIT) -> Acquisition[AsyncWriteLock]:
         """Waits for exclusive access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return acquisition(self, AsyncWriteLock, self._waiting("rwlock.write", args, wait))
+        return acquisition(self, AsyncWriteLock, self._waiting("rwlock.write", args, wait, guard))
 
     @must_be_awaited
     async def try_write_lock(self, path: str, *, reentrant: bool = False,
                              timeout: Optional[float] = None) -> Optional[AsyncWriteLock]:
         """Like `write_lock`, but returns None instead of waiting."""
-        hold = await self._acquire(
-            ops.try_acquire("rwlock.write", ops.lock_args(self._full(path), reentrant), timeout))
+        hold = await self._run(
+            self._trying("rwlock.write", ops.lock_args(self._full(path), reentrant), timeout))
         return AsyncWriteLock(self, hold) if hold else None
 
     def semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
-                  wait: Optional[float] = None) -> Acquisition[AsyncGrant]:
+                  wait: Optional[float] = None, guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
         """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
         args = ops.semaphore_args(self._full(path), limit, weight)
-        return acquisition(self, AsyncGrant, self._waiting("semaphore.acquire", args, wait))
+        return acquisition(self, AsyncGrant, self._waiting("semaphore.acquire", args, wait, guard))
 
     @must_be_awaited
     async def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
                             timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `semaphore`, but returns None instead of waiting."""
         args = ops.semaphore_args(self._full(path), limit, weight)
-        hold = await self._acquire(ops.try_acquire("semaphore.acquire", args, timeout))
+        hold = await self._run(self._trying("semaphore.acquire", args, timeout))
         return AsyncGrant(self, hold) if hold else None
 
     # --- elections ---
 
-    def lead(self, path: str, value: Optional[str] = None,
-             wait: Optional[float] = None) -> Acquisition[AsyncTerm]:
+    def lead(self, path: str, value: Optional[str] = None, wait: Optional[float] = None, *,
+             guard: Guard = IMPLICIT) -> Acquisition[AsyncTerm]:
         """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
         args = {"path": self._full(path), "value": value}
-        return acquisition(self, AsyncTerm, self._waiting("election.campaign", args, wait))
+        return acquisition(self, AsyncTerm, self._waiting("election.campaign", args, wait, guard))
 
     @must_be_awaited
     async def try_lead(self, path: str, value: Optional[str] = None, *,
                        timeout: Optional[float] = None) -> Optional[AsyncTerm]:
         """Like `lead`, but returns None if there is a leader or another candidate."""
         args = {"path": self._full(path), "value": value}
-        hold = await self._acquire(ops.try_acquire("election.campaign", args, timeout))
+        hold = await self._run(self._trying("election.campaign", args, timeout))
         return AsyncTerm(self, hold) if hold else None
 
     async def terms(self, path: str,
@@ -393,20 +398,20 @@ class AsyncClient(BaseClient):
         return stored
 
     def acquire(self, function: str, args: Any = None, wait: Optional[float] = None, *,
-                release: str = "") -> Acquisition[AsyncGrant]:
+                release: str = "", guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
         """Waits for the grant of a recipe function that declares one.
 
         For any other function that returns ``{path, token}``, name its `release` function.
         """
         return acquisition(self, AsyncGrant,
-                           self._waiting(function, self._checked(args), wait, release))
+                           self._waiting(function, self._checked(args), wait, guard, release))
 
     @must_be_awaited
     async def try_acquire(self, function: str, args: Optional[Dict[str, Any]] = None, *,
-                          release: str = "",
-                          timeout: Optional[float] = None) -> Optional[AsyncGrant]:
+                          release: str = "", timeout: Optional[float] = None,
+                          guard: Guard = IMPLICIT) -> Optional[AsyncGrant]:
         """Like `acquire`, but returns None instead of waiting."""
-        hold = await self._acquire(ops.try_acquire(function, self._checked(args), timeout, release))
+        hold = await self._run(self._trying(function, self._checked(args), timeout, release, guard))
         return AsyncGrant(self, hold) if hold else None
 
     # --- any protocol method ---
@@ -425,9 +430,6 @@ class AsyncClient(BaseClient):
 
     def _run(self, operation: Operation[T]) -> Coroutine[Any, Any, T]:
         return self._current().run(operation)
-
-    def _acquire(self, operation: Operation[T]) -> Coroutine[Any, Any, T]:
-        return self._run(self._acquiring(operation))
 
     def _own_engine(self) -> Optional[Engine]:
         if self._lazy:

@@ -13,7 +13,7 @@ from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Counter, Generator,
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
 from ._core.grants import Block, Hold
-from ._core.request import Write
+from ._core.request import NO_GUARDS, Write
 from ._guards import Fence, remove_fences
 from ._loop_driver import LoopDriver
 from .errors import Error
@@ -43,9 +43,17 @@ class AsyncGrant(BaseGrant):
     _driver: LoopDriver
 
     def __init__(self, client: AsyncClient, hold: Hold) -> None:
-        self.client, self._driver, self._hold = client, client._current(), hold
+        self.client, self._driver, self._hold = client._root(), client._current(), hold
         self._lost: Optional[asyncio.Event] = None
         self._blocks: List[Tuple[_Block, Fence]] = []
+
+    @property
+    def guarded(self) -> AsyncClient:
+        """A view of the client whose writes and recipe calls fail unless this grant is held.
+
+        It works in any thread or task, and the loss of another grant does not affect it.
+        """
+        return self.client._view(self)
 
     @property
     def lost(self) -> asyncio.Event:
@@ -122,7 +130,7 @@ class AsyncGrant(BaseGrant):
     async def _leave(self, error: Optional[BaseException]) -> Optional[Error]:
         """Ends a block. Returns the `LockLost` that takes the place of the block's outcome."""
         block, fence = self._blocks.pop()
-        fence.remove(error)
+        fence.remove()
         is_interrupted = block.end() and isinstance(error, asyncio.CancelledError)
         try:
             if self._is_nested(block):
@@ -238,7 +246,7 @@ class Acquisition(Pending[G]):
 def acquisition(client: AsyncClient, kind: Callable[[AsyncClient, Hold], G],
                 operation: ops.Operation[Hold]) -> Acquisition[G]:
     async def acquire() -> G:
-        return kind(client, await client._current().run(client._acquiring(operation)))
+        return kind(client, await client._current().run(operation))
 
     return Acquisition(acquire())
 
@@ -249,7 +257,7 @@ class AsyncReadLock(AsyncGrant):
     def upgrade(self, wait: Optional[float] = None) -> Acquisition[AsyncWriteLock]:
         """Waits for the other readers to leave, and replaces this grant with exclusive access."""
         return acquisition(self.client, AsyncWriteLock,
-                           ops.convert("rwlock.upgrade", self._hold, wait))
+                           ops.convert("rwlock.upgrade", self._hold, wait, self.client._holding()))
 
 
 class AsyncWriteLock(AsyncGrant):
@@ -258,7 +266,7 @@ class AsyncWriteLock(AsyncGrant):
     def downgrade(self, wait: Optional[float] = None) -> Acquisition[AsyncReadLock]:
         """Replaces this grant with shared access, without letting another writer in."""
         return acquisition(self.client, AsyncReadLock,
-                           ops.convert("rwlock.downgrade", self._hold, wait))
+                           ops.convert("rwlock.downgrade", self._hold, wait, NO_GUARDS))
 
 
 class AsyncTerm(AsyncGrant):
@@ -274,8 +282,9 @@ class AsyncLoopTerm(AsyncTerm):
 
     async def __aexit__(self, kind: object,  # type: ignore[override]
                         error: Optional[BaseException], trace: object) -> bool:
+        self._hold.is_recalled = isinstance(error, asyncio.CancelledError)
         if len(self._blocks) == 1:  # the rest of the loop's body is for cleanup
-            remove_fences(self, error)
+            remove_fences(self)
         return self._ends_term(await self._leave(error) or error)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
+import sys
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Optional, TypeVar
 
 from . import _operations as ops
@@ -11,7 +12,7 @@ from ._guards import Fence
 from .async_grants import AsyncGrant, Pending, must_be_awaited
 from .errors import Timeout, make_error
 from .grants import is_generator_function
-from .mutexes import _BaseMutex, _finished, _only_tries, _pending, _runs_later
+from .mutexes import _BaseMutex, _finished, _only_tries, _pending, _runs_later, _Use
 
 if TYPE_CHECKING:
     from .async_client import AsyncClient
@@ -32,27 +33,27 @@ class AsyncMutex(_BaseMutex[AsyncGrant]):
         """Like `Mutex.acquire`. A loss cancels only a block."""
         # `wait_for` may run the coroutine in another task, whose context the caller never sees.
         task, wait = asyncio.current_task(), self._limit(blocking, timeout, blocking_timeout)
-        self._is_held_by(task)
+        self._held_by(task)
         fence = Fence(None)
 
         async def acquire() -> bool:
             with _pending(fence):
-                if _only_tries(blocking) and not self._reentrant and self._is_held_by(task):
+                if _only_tries(blocking) and not self._reentrant and self._held_by(task):
                     return False
                 try:
-                    await self._acquire(task, wait)
+                    use = await self._acquire(task, wait)
                 except Timeout:
                     if _only_tries(blocking):
                         return False
                     raise
-                self._track(task, task, fence, lambda: bool(task and task.done()))
+                self._track(use, task, fence, lambda: bool(task and task.done()))
             return True
 
         return Pending(acquire())
 
     def release(self) -> Awaitable[None]:
         """Starts the release. Awaiting the result raises `LockLost` if the lock was lost."""
-        grant = self._pop(self._acquirer())
+        grant = self._pop(self._latest())
 
         async def release(is_last: bool) -> None:
             lost = await grant._end(None) if is_last else grant._loss()
@@ -66,24 +67,26 @@ class AsyncMutex(_BaseMutex[AsyncGrant]):
         """Asks a server whether any client holds the lock."""
         return bool(await self._client.query("lock.holder", {"path": self._full_path}))
 
-    async def _acquire(self, owner: object, wait: Optional[float]) -> None:
-        if self._reenter(owner):
-            return
-        if self._must_connect(wait):
+    async def _acquire(self, owner: object, wait: Optional[float],
+                       frame: object = None) -> _Use[AsyncGrant]:
+        grant = self._reenter(owner)
+        if not grant and self._must_connect(wait):
             await self._client._run(ops.connect(self._client._options.timeout))
-        grant = await self._client.lock(self.path, wait, **self._options)
-        self._grants.setdefault(owner, []).append(grant)
+        return self._add(owner, grant or await self._client.lock(self.path, wait, **self._options),
+                         frame)
 
     async def __aenter__(self) -> AsyncGrant:
-        await self._acquire(self._owner(), self._wait)
+        use = await self._acquire(self._owner(), self._wait, sys._getframe(1))
         try:
-            return self._block_began(await self.grant.__aenter__())
+            await use.grant.__aenter__()
         except BaseException:
-            self._pop(self._owner())
+            self._pop(use)
             raise
+        self._entered.append(use)
+        return use.grant
 
     async def __aexit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
-        grant = self._block_ended()
+        grant = self._block_ended(sys._getframe(1))
         try:
             await grant.__aexit__(kind, error, trace)
         finally:

@@ -102,15 +102,15 @@ class AsyncQueue(_Recipe):
 
         With a `lease`, the claim is lost after that many seconds unless it is extended.
         """
-        return acquisition(self.client, AsyncClaim,
-                           ops.acquire("queue.claim", ops.claim_args(self._full_path, lease), wait))
+        args = ops.claim_args(self._full_path, lease)
+        return acquisition(self.client, AsyncClaim, self.client._waiting("queue.claim", args, wait))
 
     @must_be_awaited
     async def try_claim(self, *, lease: Optional[float] = None,
                         timeout: Optional[float] = None) -> Optional[AsyncClaim]:
         """Like `claim`, but returns None if the queue is empty."""
         args = ops.claim_args(self._full_path, lease)
-        hold = await self.client._acquire(ops.try_acquire("queue.claim", args, timeout))
+        hold = await self.client._run(self.client._trying("queue.claim", args, timeout))
         return AsyncClaim(self.client, hold) if hold else None
 
     async def take(self, wait: Optional[float] = None) -> bytes:
@@ -176,7 +176,7 @@ class AsyncRegistry(_Recipe):
         args = ops.join_args(self._full_path, id, data, state, take_over, health_timeout)
         return acquisition(self.client,
                            lambda client, hold: AsyncMembership(client, hold, self._full_path, id),
-                           ops.join(args, timeout))
+                           ops.join(args, timeout, guard=self.client._holding()))
 
     def register(self, id: str, data: str = "", *, state: MemberState = "up",
                  take_over: bool = False,

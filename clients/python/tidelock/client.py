@@ -54,9 +54,7 @@ class Client(BaseClient):
         session: The session timeout, or None for a client that only reads and watches.
         timeout: How long to wait for the first server.
         request_timeout: The default `timeout` of calls.
-        reopen_session: By default, an expired session is replaced, but writes without a guard fail
-            until the lost grants that have no block are released. With True, they succeed at
-            once. With False, all writes fail until `connect`.
+        reopen_session: With False, all writes fail after an expiry until `connect`.
         ignore_distance: Stay on the current server although another listed one is much nearer.
         reopen_after_fork: In a child process, open a new connection and session on first use,
             instead of raising `Forked`.
@@ -66,7 +64,7 @@ class Client(BaseClient):
 
     def __init__(self, servers: Servers = "", *, access: File = "", cluster: str = "",
                  session: Optional[float] = 10, timeout: float = 10,
-                 request_timeout: Optional[float] = None, reopen_session: Optional[bool] = None,
+                 request_timeout: Optional[float] = None, reopen_session: bool = True,
                  reopen_after_fork: bool = False, name: str = "",
                  ignore_distance: bool = False, lazy: bool = False,
                  prefix: str = "", credentials: Credentials = None,
@@ -91,7 +89,10 @@ class Client(BaseClient):
     # --- session ---
 
     def connect(self, *, timeout: Optional[float] = None) -> None:
-        """Waits for a connection, and opens a new session if the previous one has expired."""
+        """Waits for a connection, and opens a new session if the previous one has expired.
+
+        It acknowledges the loss of ephemeral nodes, which otherwise fails later writes.
+        """
         self._run(ops.connect(self._options.timeout if timeout is None else timeout))
 
     def add_listener(self, listener: Callable[[State], object]) -> Callable[[], None]:
@@ -154,8 +155,8 @@ class Client(BaseClient):
 
         The options are `parents`, `ephemeral`, `sequential`, `container`, `ttl_ms` and `linger_ms`.
         """
-        path, guard = self._full(path, options.get("sequential")), self._guard(guard)
-        return self._prefix.strip(self._run(ops.create(path, data, options, guard, timeout)))
+        path, guards = self._full(path, options.get("sequential")), self._guard(guard)
+        return self._prefix.strip(self._run(ops.create(path, data, options, guards, timeout)))
 
     def set(self, path: str, data: Data, version: int = -1, guard: Guard = IMPLICIT, *,
             timeout: Optional[float] = None) -> int:
@@ -197,101 +198,108 @@ class Client(BaseClient):
     # --- locks ---
 
     def mutex(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
-              delay: Optional[float] = None, max_hold: Optional[float] = None) -> Mutex:
+              delay: Optional[float] = None, max_hold: Optional[float] = None,
+              guard: Guard = IMPLICIT) -> Mutex:
         """Returns a reusable lock, without acquiring it. The options are those of `lock`.
 
         With `reentrant`, the thread that holds the lock, and no other, may acquire it again.
         """
-        return Mutex(self, path, wait, reentrant, delay, max_hold)
+        return Mutex(self, path, wait, reentrant, delay, max_hold, guard)
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
-             delay: Optional[float] = None, max_hold: Optional[float] = None) -> Grant:
+             delay: Optional[float] = None, max_hold: Optional[float] = None,
+             guard: Guard = IMPLICIT) -> Grant:
         """Waits for an exclusive lock.
 
         Without `reentrant`, a second acquisition by this client waits for the first one's release.
         With it, all threads of this client count as the same holder. `delay` is how long the lock
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
         the grant reports that before another client can acquire it.
+
+        A task that a block has started, but does not await, passes ``guard=UNGUARDED``. Otherwise
+        a wait for that block's lock counts as a deadlock.
         """
         args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
-        return Grant(self, self._acquire(self._waiting("lock.acquire", args, wait)))
+        return Grant(self, self._run(self._waiting("lock.acquire", args, wait, guard)))
 
     def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                  max_hold: Optional[float] = None,
                  timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock`, but returns None if the lock is not free."""
         args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
-        hold = self._acquire(ops.try_acquire("lock.acquire", args, timeout))
+        hold = self._run(self._trying("lock.acquire", args, timeout))
         return Grant(self, hold) if hold else None
 
     def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
-                 delay: Optional[float] = None, max_hold: Optional[float] = None) -> Grant:
+                 delay: Optional[float] = None, max_hold: Optional[float] = None,
+                 guard: Guard = IMPLICIT) -> Grant:
         """Waits for up to 64 locks, and acquires them in one transaction, without deadlock.
 
         The grant is lost when any of them is. As a guard, it covers them all.
         """
         args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
-        return Grant(self, self._acquire(self._waiting("lock.acquire_all", args, wait)))
+        return Grant(self, self._run(self._waiting("lock.acquire_all", args, wait, guard)))
 
     def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                      max_hold: Optional[float] = None,
                      timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock_all`, but returns None unless all locks are free."""
         args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
-        hold = self._acquire(ops.try_acquire("lock.acquire_all", args, timeout))
+        hold = self._run(self._trying("lock.acquire_all", args, timeout))
         return Grant(self, hold) if hold else None
 
-    def read_lock(self, path: str, wait: Optional[float] = None, *,
-                  reentrant: bool = False) -> ReadLock:
+    def read_lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+                  guard: Guard = IMPLICIT) -> ReadLock:
         """Waits for shared access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return ReadLock(self, self._acquire(self._waiting("rwlock.read", args, wait)))
+        return ReadLock(self, self._run(self._waiting("rwlock.read", args, wait, guard)))
 
     def try_read_lock(self, path: str, *, reentrant: bool = False,
                       timeout: Optional[float] = None) -> Optional[ReadLock]:
         """Like `read_lock`, but returns None instead of waiting."""
-        hold = self._acquire(
-            ops.try_acquire("rwlock.read", ops.lock_args(self._full(path), reentrant), timeout))
+        hold = self._run(
+            self._trying("rwlock.read", ops.lock_args(self._full(path), reentrant), timeout))
         return ReadLock(self, hold) if hold else None
 
-    def write_lock(self, path: str, wait: Optional[float] = None, *,
-                   reentrant: bool = False) -> WriteLock:
+    def write_lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+                   guard: Guard = IMPLICIT) -> WriteLock:
         """Waits for exclusive access to a read-write lock."""
         args = ops.lock_args(self._full(path), reentrant)
-        return WriteLock(self, self._acquire(self._waiting("rwlock.write", args, wait)))
+        return WriteLock(self, self._run(self._waiting("rwlock.write", args, wait, guard)))
 
     def try_write_lock(self, path: str, *, reentrant: bool = False,
                        timeout: Optional[float] = None) -> Optional[WriteLock]:
         """Like `write_lock`, but returns None instead of waiting."""
-        hold = self._acquire(
-            ops.try_acquire("rwlock.write", ops.lock_args(self._full(path), reentrant), timeout))
+        hold = self._run(
+            self._trying("rwlock.write", ops.lock_args(self._full(path), reentrant), timeout))
         return WriteLock(self, hold) if hold else None
 
     def semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
-                  wait: Optional[float] = None) -> Grant:
+                  wait: Optional[float] = None, guard: Guard = IMPLICIT) -> Grant:
         """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
         args = ops.semaphore_args(self._full(path), limit, weight)
-        return Grant(self, self._acquire(self._waiting("semaphore.acquire", args, wait)))
+        return Grant(self, self._run(self._waiting("semaphore.acquire", args, wait, guard)))
 
     def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
                       timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `semaphore`, but returns None instead of waiting."""
         args = ops.semaphore_args(self._full(path), limit, weight)
-        hold = self._acquire(ops.try_acquire("semaphore.acquire", args, timeout))
+        hold = self._run(self._trying("semaphore.acquire", args, timeout))
         return Grant(self, hold) if hold else None
 
     # --- elections ---
 
-    def lead(self, path: str, value: Optional[str] = None, wait: Optional[float] = None) -> Term:
+    def lead(self, path: str, value: Optional[str] = None, wait: Optional[float] = None, *,
+             guard: Guard = IMPLICIT) -> Term:
         """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
         args = {"path": self._full(path), "value": value}
-        return Term(self, self._acquire(self._waiting("election.campaign", args, wait)))
+        return Term(self, self._run(self._waiting("election.campaign", args, wait, guard)))
 
     def try_lead(self, path: str, value: Optional[str] = None, *,
                  timeout: Optional[float] = None) -> Optional[Term]:
         """Like `lead`, but returns None if there is a leader or another candidate."""
         args = {"path": self._full(path), "value": value}
-        hold = self._acquire(ops.try_acquire("election.campaign", args, timeout))
+        hold = self._run(self._trying("election.campaign", args, timeout))
         return Term(self, hold) if hold else None
 
     def terms(self, path: str, value: Optional[str] = None) -> Generator[LoopTerm, None, None]:
@@ -393,18 +401,19 @@ class Client(BaseClient):
         return stored
 
     def acquire(self, function: str, args: Any = None, wait: Optional[float] = None, *,
-                release: str = "") -> Grant:
+                release: str = "", guard: Guard = IMPLICIT) -> Grant:
         """Waits for the grant of a recipe function that declares one.
 
         For any other function that returns ``{path, token}``, name its `release` function.
         """
-        hold = self._acquire(self._waiting(function, self._checked(args), wait, release))
+        hold = self._run(self._waiting(function, self._checked(args), wait, guard, release))
         return Grant(self, hold)
 
     def try_acquire(self, function: str, args: Optional[Dict[str, Any]] = None, *,
-                    release: str = "", timeout: Optional[float] = None) -> Optional[Grant]:
+                    release: str = "", timeout: Optional[float] = None,
+                    guard: Guard = IMPLICIT) -> Optional[Grant]:
         """Like `acquire`, but returns None instead of waiting."""
-        hold = self._acquire(ops.try_acquire(function, self._checked(args), timeout, release))
+        hold = self._run(self._trying(function, self._checked(args), timeout, release, guard))
         return Grant(self, hold) if hold else None
 
     # --- any protocol method ---
@@ -432,9 +441,6 @@ class Client(BaseClient):
 
     def _run(self, operation: Operation[T]) -> T:
         return self._current().run(operation)
-
-    def _acquire(self, operation: Operation[T]) -> T:
-        return self._run(self._acquiring(operation))
 
     def _perform(self, request: Request) -> Any:
         driver = self._current()

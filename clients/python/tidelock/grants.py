@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple, TypeVar
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
 from ._core.grants import Block, Hold
-from ._core.request import Write
+from ._core.request import NO_GUARDS, Write
 from ._guards import Fence, lift, remove_fences
 from ._thread_driver import ThreadDriver
 from .cancel import CancelScope, active_scopes, wait_slices
@@ -50,9 +50,17 @@ class Grant(BaseGrant):
     _driver: ThreadDriver
 
     def __init__(self, client: Client, hold: Hold) -> None:
-        self.client, self._driver, self._hold = client, client._current(), hold
+        self.client, self._driver, self._hold = client._root(), client._current(), hold
         self._events: Dict[int, threading.Event] = {}
         self._blocks: List[Tuple[Block, Fence]] = []
+
+    @property
+    def guarded(self) -> Client:
+        """A view of the client whose writes and recipe calls fail unless this grant is held.
+
+        It works in any thread or task, and the loss of another grant does not affect it.
+        """
+        return self.client._view(self)
 
     @property
     def lost(self) -> threading.Event:
@@ -141,7 +149,7 @@ class Grant(BaseGrant):
     def _leave(self, error: Optional[BaseException]) -> Optional[Error]:
         block, fence = self._blocks.pop()
         try:
-            fence.remove(error)
+            fence.remove()
             if self._is_nested(block):
                 return None if error else self._loss()
             return self._finish(error)
@@ -168,8 +176,8 @@ class ReadLock(Grant):
 
     def upgrade(self, wait: Optional[float] = None) -> WriteLock:
         """Waits for the other readers to leave, and replaces this grant with exclusive access."""
-        return WriteLock(self.client,
-                         self._driver.run(ops.convert("rwlock.upgrade", self._hold, wait)))
+        operation = ops.convert("rwlock.upgrade", self._hold, wait, self.client._holding())
+        return WriteLock(self.client, self._driver.run(operation))
 
 
 class WriteLock(Grant):
@@ -177,8 +185,8 @@ class WriteLock(Grant):
 
     def downgrade(self, wait: Optional[float] = None) -> ReadLock:
         """Replaces this grant with shared access, without letting another writer in."""
-        return ReadLock(self.client,
-                        self._driver.run(ops.convert("rwlock.downgrade", self._hold, wait)))
+        operation = ops.convert("rwlock.downgrade", self._hold, wait, NO_GUARDS)
+        return ReadLock(self.client, self._driver.run(operation))
 
 
 class Term(Grant):
@@ -210,10 +218,11 @@ class LoopTerm(Term):
     def __exit__(self, kind: object, error: Optional[BaseException],  # type: ignore[override]
                  trace: object) -> bool:
         self._scope.__exit__()
+        self._hold.is_recalled = isinstance(error, (Cancelled, KeyboardInterrupt))
         with contextlib.suppress(Error):
             self._leave(error)
         if not self._blocks:  # the rest of the loop's body is for cleanup
-            remove_fences(self, error)
+            remove_fences(self)
         if isinstance(error, Cancelled) and any(s.cancelled for s in active_scopes.get()):
             return False
         return self._ends_term(error)

@@ -102,15 +102,15 @@ class Queue(_Recipe):
 
         With a `lease`, the claim is lost after that many seconds unless it is extended.
         """
-        hold = self.client._acquire(
-            ops.acquire("queue.claim", ops.claim_args(self._full_path, lease), wait))
+        args = ops.claim_args(self._full_path, lease)
+        hold = self.client._run(self.client._waiting("queue.claim", args, wait))
         return Claim(self.client, hold)
 
     def try_claim(self, *, lease: Optional[float] = None,
                   timeout: Optional[float] = None) -> Optional[Claim]:
         """Like `claim`, but returns None if the queue is empty."""
         args = ops.claim_args(self._full_path, lease)
-        hold = self.client._acquire(ops.try_acquire("queue.claim", args, timeout))
+        hold = self.client._run(self.client._trying("queue.claim", args, timeout))
         return Claim(self.client, hold) if hold else None
 
     def take(self, wait: Optional[float] = None) -> bytes:
@@ -174,7 +174,7 @@ class Registry(_Recipe):
         seconds pass without a heartbeat.
         """
         args = ops.join_args(self._full_path, id, data, state, take_over, health_timeout)
-        hold = self.client._acquire(ops.join(args, timeout))
+        hold = self.client._run(ops.join(args, timeout, guard=self.client._holding()))
         return Membership(self.client, hold, self._full_path, id)
 
     def register(self, id: str, data: str = "", *, state: MemberState = "up",

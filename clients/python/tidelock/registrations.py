@@ -9,7 +9,7 @@ from ._core.codec import encode
 from ._core.engine import Engine
 from ._core.grants import Hold
 from ._core.loops import Loop
-from ._core.request import Control, Pause, Request, Write
+from ._core.request import NO_GUARDS, Control, Pause, Request, Write
 from ._core.timers import clock
 from ._operations import Operation
 from ._thread_driver import ThreadDriver
@@ -79,7 +79,8 @@ class _Registrar:
             try:
                 args = self.args
                 hold = yield from self._join({**args, "take_over": take_over})
-                self.hold, self.error, take_over, hold.is_loose = hold, None, False, False
+                self.hold, self.error, take_over = hold, None, False
+                hold.lift_fence()
                 yield from self._serve(hold, args)
             except Error as error:
                 self.error = error
@@ -111,7 +112,7 @@ class _Registrar:
         old = yield from ops.query("registry.get", member, None)
         if old and old["session"] in self.engine.session_ids:
             yield from ops.call("registry.leave", {**member, "token": old["token"]}, None, "",
-                                (), None)
+                                NO_GUARDS, None)
         return (yield from ops.join(args, math.inf))
 
 

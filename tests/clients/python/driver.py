@@ -307,8 +307,11 @@ class Commands:
         return (await invoke(self.client.get, path))[:2]
 
     async def set(self, path, data, version, guard):
-        return await invoke(self.client.set, path, data, -1 if version is None else version,
+        return await invoke(self.view(guard).set, path, data, -1 if version is None else version,
                             **self.guarded(guard))
+
+    def view(self, key):
+        return self.grants[key[5:]].guarded if key and key.startswith("view:") else self.client
 
     def guarded(self, key):
         guards = {"unguarded": tidelock.UNGUARDED, "null": None, **self.grants}
@@ -321,7 +324,7 @@ class Commands:
         return await invoke(self.client.children, path)
 
     async def call(self, function, args, guard=None):
-        return await invoke(self.client.call, function, args, **self.guarded(guard))
+        return await invoke(self.view(guard).call, function, args, **self.guarded(guard))
 
     async def mirror(self, path, staleness_ms, max_bytes, linearizable):
         self.mirrored = self.client.mirror(path, max_staleness=seconds(staleness_ms),

@@ -16,6 +16,7 @@ from ..values import State
 from .backlog import Backlog
 from .codec import named_stat
 from .connection import Connection
+from .fence import ClientFence
 from .grants import Grants, Hold, is_grant, kind_with_release
 from .link import Link
 from .loops import TRANSIENT, Loop
@@ -35,7 +36,6 @@ SESSIONS_REMEMBERED = 64
 class Options(NamedTuple):
     session_ms: int  # 0: the client has no session
     reopen_session: bool
-    awaits_releases: bool  # see Grants.unreleased
     timeout: float
     request_timeout: Optional[float]
 
@@ -50,6 +50,7 @@ class Engine:
             reporter.server = lambda: self.link.address
         self.watches = Watches(self)
         self.grants = Grants(self)
+        self.fence = ClientFence(self)
         self.backlog = Backlog()
         self.reads: Deque[Request] = collections.deque()
         self.session: Optional[Session] = None
@@ -89,7 +90,7 @@ class Engine:
                     continue
                 result = message[3]
                 if type(result) is dict and type(result.get("stat")) is list:
-                    result["stat"] = named_stat(result["stat"])  # a 0.4.0 server sends the map
+                    result["stat"] = named_stat(result["stat"])
                 if message[2] or type(pending[message[1]]) is not Request:
                     self._response(connection, message, connection.consumed - start)
                 else:  # the most frequent case: a successful read
@@ -126,7 +127,8 @@ class Engine:
                 request.finish(None, error)
                 return
         # This follows the look at the clock, which may have ended the session.
-        if self.grants.unreleased and request.is_bare and (error := self.grants.unreleased_error()):
+        if (self.fence.grants or self.fence.lost_nodes) and isinstance(request, Write) \
+                and request.guards.is_bare and (error := self.fence.admit(request)):
             request.finish(None, error)
             return
         if isinstance(request, Pause):
@@ -150,6 +152,7 @@ class Engine:
         if isinstance(request, Write):
             self._add_write(request)
         elif isinstance(request, Control):
+            self.fence.lost_nodes.clear()
             self.waiters.append(request)
             self._report()
         elif isinstance(request, Batch):
@@ -260,7 +263,12 @@ class Engine:
                 session.resend(connection)
             queue = self.backlog.queue
             while queue and session.has_room():
-                write = queue.popleft()
+                write = queue[0]
+                guards = write.guards
+                if (guards.fence or guards.holding or guards.outer) and not write.finished \
+                        and not self.fence.prepare(write):
+                    break
+                queue.popleft()
                 if not write.finished or write.insistent:
                     session.start(write, connection)
         elif self.wants_session:
@@ -338,8 +346,7 @@ class Engine:
         self.link.lifeline.reset()
         self.wants_session = self.options.reopen_session and not self.closing
         self.expiry_reported = bool(self.wants_session or self.listeners or session.open)
-        if self.options.awaits_releases:
-            self.grants.unreleased.update((h, None) for h in self.grants.all() if h.is_loose)
+        self.fence.session_ended()
         self.grants.end_all(error)
         self._fail_writes(error)
         self.session = None
@@ -362,6 +369,8 @@ class Engine:
             self.finish(write, None, closed_error())
         else:
             self.orphans.pop(write.member, None)
+            if write.changes:
+                self.fence.applied(write, result)
             if write.wants_hold:
                 self.grants.granted(write, result["value"])
             else:
@@ -407,6 +416,7 @@ class Engine:
     def _add_write(self, write: Write) -> None:
         if write.replaces:
             write.replaces.conversion = write
+            write.replaces.ending = None if write.may_wait else write
         self.backlog.add(write)
 
     def _limit_reads(self, error: Error) -> None:
@@ -550,6 +560,7 @@ class Engine:
             return
         elif what == "ephemeral_deleted":
             self.grants.node_deleted(*params[1:4])
+            self.fence.node_deleted(*params[1:3])
         elif what == "session_ended" and not self.shutdown.sent_on:
             self.end_session("the server reported the session as expired")
 

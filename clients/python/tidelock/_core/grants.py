@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 CHECK_DELAY_S = 0.01
 # An acquisition that took more than this share of its time limit has probably waited.
 WAIT_SHARE = 0.05
+OWNER_CHECK_S = 1  # nothing reports the end of a thread
 
 
 def is_grant(value: Any) -> bool:
@@ -58,6 +59,8 @@ class Hold:
         self.ended_with = ""  # the function that this client called to end it
         self.failure = b""  # the exception that ended a claim's block
         self.conversion: Optional[Write] = None  # a call that is about to delete the node
+        self.ending: Optional[Write] = None  # a release without a response, which may show a loss
+        self.is_recalled = False  # its holder was asked to hand it over
         self.blocks: List[Block] = []  # the running `with` blocks, outermost first
         self.listeners: List[Callable[[], None]] = []
         self.loss_listeners: List[Callable[[Error], object]] = []
@@ -116,6 +119,15 @@ class Hold:
         return None if self.session.is_alive() else make_error(
             "session_expired", "the session has ended: the client could not renew it in time")
 
+    def is_released(self) -> bool:
+        """Whether its holder is known to have ended it voluntarily. Any thread may call this."""
+        return self.ended and not (self.ending or self.error or self.is_recalled)
+
+    def lift_fence(self) -> None:
+        """No code of the application relies on the hold any longer. Any thread may call this."""
+        self.is_loose = False
+        self.session.engine.fence.grants.pop(self, None)
+
     def is_overdue(self) -> bool:
         """Any thread may call this. Once it is true, a late extension cannot make it false."""
         if self.deadline != math.inf and clock() >= self.deadline:
@@ -144,8 +156,6 @@ class Grants:
         self.count = 0
         # Application threads add a block before they check that its hold has not ended.
         self.blocks: Dict[Block, None] = {}
-        # Loose holds that were lost with their session. A bare write may rely on one of them.
-        self.unreleased: Dict[Hold, None] = {}
 
     def granted(self, write: Write, value: Any) -> None:
         """Finishes an acquisition with its hold, or with None if it has not been granted."""
@@ -176,6 +186,7 @@ class Grants:
         for path in hold.paths:
             self.holds.setdefault((path, hold.token), []).append(hold)
         self.count += 1
+        self.engine.fence.grants[hold] = None
         if self.engine.link.lifeline.ready:
             self._check(hold, self.engine.link.lifeline.ready)
         if self.subscribed is hold.session:
@@ -199,6 +210,8 @@ class Grants:
             self.engine.reporter.ended(hold.origin)
         if error:
             self._report_loss(hold, error)
+        else:
+            hold.lift_fence()
         listeners, hold.listeners = hold.listeners, []
         for listener in listeners:
             listener()
@@ -214,11 +227,11 @@ class Grants:
     def release(self, hold: Hold, write: Write) -> None:
         """Ends a hold before the servers can grant it to another client, and only once."""
         self.engine.check_session()
-        self.unreleased.pop(hold, None)
+        hold.lift_fence()
         if hold.is_overdue():
             self.end(hold, hold.expired())
         if not hold.ended:
-            hold.ended_with, write.ends = write.function, hold
+            hold.ended_with, hold.ending, write.ends = write.function, write, hold
             self.end(hold, None)
             self.engine.submit(write)
             return
@@ -247,16 +260,6 @@ class Grants:
         if release:
             self.release(hold, release)
 
-    def unreleased_error(self) -> Optional[Error]:
-        """The error of a bare write. Any thread may have cleared `is_loose` since the expiry."""
-        self.unreleased = {hold: None for hold in self.unreleased if hold.is_loose}
-        if not self.unreleased:
-            return None
-        hold = next(iter(self.unreleased))
-        return make_error("session_expired", (
-            f"the lock or other grant {hold.shown_path} was lost with its session, and this write "
-            "has no guard: release that grant first, or pass guard=tidelock.UNGUARDED"))
-
     def released(self, hold: Hold, result: Any, error: Optional[Error]) -> None:
         """The outcome of a release may be the first sign of a loss."""
         value = result and result.get("value")
@@ -266,6 +269,7 @@ class Grants:
                 or isinstance(value, dict) and any(value.get(name) is False
                                                    for name in hold.kind.outcomes):
             self.lose(hold, hold.deleted())
+        hold.ending = None
 
     def converted(self, write: Write, is_replaced: bool) -> None:
         """An upgrade, a downgrade or the retry of a claim is over, or its caller has left."""
@@ -276,7 +280,18 @@ class Grants:
         elif is_replaced or hold.conversion is write and hold.ended and not hold.ended_with:
             self.lose(hold, hold.deleted())
         if hold.conversion is write and (write.finished or not write.withdrawn or not write.seq):
-            hold.conversion = None
+            hold.conversion = hold.ending = None
+
+    def watch_owner(self, block: Block) -> None:
+        """Releases a mutex whose thread or task has ended, because no other code can."""
+        hold = block.hold
+        if block in self.blocks and block.is_running():
+            self.engine.timers.after(OWNER_CHECK_S, lambda: self.watch_owner(block))
+        elif block in self.blocks and not hold.ended_with and not self.engine.closing:
+            self.engine.log(logging.WARNING, "grant_abandoned", path=hold.shown_path,
+                            token=hold.token, cause="its thread or task has ended: releasing it")
+            self.release(hold, hold.release_call())
+            self.block_ended(block)
 
     def block_ended(self, block: Block) -> None:
         self.blocks.pop(block, None)
@@ -291,6 +306,13 @@ class Grants:
         self.subscribed = None
         for hold in self.all():
             self._watch(hold, connection)
+
+    def subscribe(self, path: str, token: int) -> None:
+        """Makes the server report the deletions of the session's ephemeral nodes."""
+        session, connection = self.engine.session, self.engine.link.ready
+        if session and connection and self.subscribed is not session:
+            self.subscribed = session
+            connection.upkeep("grant.watch", session.id, path, token)
 
     def watch_all(self, lifeline: Connection) -> None:
         for hold in self.all():

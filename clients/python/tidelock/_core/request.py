@@ -45,6 +45,21 @@ class GrantKind(NamedTuple):
 DECLARED = GrantKind()
 
 
+class Guards(NamedTuple):
+    """What a write depends on. The default is that of the library's own calls."""
+
+    nodes: Sequence[Tuple[str, int]] = ()  # the option `guard`
+    fence: Sequence[Hold] = ()  # like guards, except that their release fails nothing
+    holding: Sequence[Hold] = ()  # of the enclosing blocks, to detect deadlocks
+    outer: Sequence[Tuple[str, int, str]] = ()  # of the enclosing `tidelock lock` commands
+    is_write: bool = False  # `outer` guards it; an acquisition only names those locks
+    is_bare: bool = False  # nothing shows to which grant it belongs
+    is_unguarded: bool = False  # the application has passed the opt-out
+
+
+NO_GUARDS = Guards()
+
+
 def is_temporary(error: Error) -> bool:
     """Whether a retry can succeed, on this server or on another."""
     return error.name in RETRIED and not error.details.get("persistent")
@@ -70,7 +85,7 @@ class Request:
     upkeep = False
     insistent = False  # a write is sent even if its caller has left; a read outlasts the session
     uncancellable = False  # the caller waits for it even in a cancelled scope
-    is_bare = False  # a write of the application with neither a guard nor the opt-out
+    may_wait = False
     is_unguarded = False  # a write of the application with the opt-out
     reports_expiry = False  # see Engine.expiry_reported
     prefix = NO_PREFIX
@@ -171,7 +186,9 @@ class Write(Request):
     wants_hold = False  # the result is a Hold
     replaces: Optional[Hold] = None  # the grant that this call converts
     ends: Optional[Hold] = None  # the grant that this call releases
-    may_wait = False
+    guards = NO_GUARDS
+    extra: Dict[str, Any] = {}  # options that were not known when it was encoded
+    changes: Sequence[Sequence[Any]] = ()  # its operations, if they can create or delete a node
     opens_session = False
     session = 0
     seq = 0
@@ -206,12 +223,12 @@ class Write(Request):
 
     def numbered_with(self, ack: int, options: Dict[str, Any]) -> bytes:
         message = unpack(b"\x92" + self.numbered(ack))[0]
-        message[1][-1].update(options)
+        message[1][-1].update(self.extra, **options)
         return pack(message)[1:]
 
     def become_filler(self) -> None:
         """Turns into a write that has no effect but uses up the sequence number."""
-        self.is_filler, self.method, self.wait_until = True, "multi", None
+        self.is_filler, self.method, self.wait_until, self.extra = True, "multi", None, {}
         self.body = _encode_write("multi", [[["check", "/", -1]]], {})
 
     def become_delete(self) -> None:

@@ -87,6 +87,8 @@ class Session:
             self.unacked_bytes = 0
         if write.abandoned:
             body = write.numbered_with(self.ack, {"abandon": True})
+        elif write.extra:
+            body = write.numbered_with(self.ack, {})
         else:
             body = write.numbered(self.ack)
         connection.send(write, body)
