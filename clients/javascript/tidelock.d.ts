@@ -25,15 +25,14 @@ export interface ConnectOptions {
   cluster?: string | undefined
   /** The session timeout in milliseconds, or `false` for a client that only reads and watches. Default: 10000. */
   session?: number | false | undefined
-  /**
-   * By default, an expired session is replaced, but writes without a guard fail with `session_expired` until the lost grants
-   * that have no block are released. With `true`, they succeed at once. With `false`, all writes fail until `openSession`.
-   */
+  /** With `false`, all writes fail after an expiry until `openSession`. Default: true. */
   reopenSession?: boolean | undefined
   /** Stays on the current server although another listed server is much nearer. Default: false. */
   ignoreDistance?: boolean | undefined
   /** The name that operators see. Default: `program@host:pid`. */
   name?: string | undefined
+  /** Resolves at once and connects in the background, so that a service can start during an outage. Default: false. */
+  lazy?: boolean | undefined
   /** Milliseconds to wait for the first server. Default: 10000. */
   timeout?: number | undefined
   /** Cancels the connection attempt. It has no effect on a connected client. */
@@ -65,7 +64,10 @@ export interface Guard {
   readonly token: number
 }
 
-/** As a `guard`, this exempts a write from the guards of the enclosing blocks. */
+/**
+ * As a `guard`, this exempts a write from the client's fence and from the enclosing blocks. An acquisition passes it if
+ * its block does not await it. Otherwise a wait for that block's lock counts as a deadlock.
+ */
 export const UNGUARDED: unique symbol
 
 export interface WriteOptions extends Limits {
@@ -264,7 +266,7 @@ export class Client extends EventEmitter {
   once<Event extends keyof ClientEvents> (event: Event, listener: (...args: ClientEvents[Event]) => void): this
   off<Event extends keyof ClientEvents> (event: Event, listener: (...args: ClientEvents[Event]) => void): this
 
-  /** Opens a new session, unless the client has a live one. */
+  /** Opens a new session, unless the client has a live one. It acknowledges the loss of ephemeral nodes. */
   openSession (options?: Limits): Promise<void>
   /** The client's view of itself, for health checks. It sends no request. */
   status (): Status
@@ -368,6 +370,11 @@ export class Grant<Result = any> implements Guard {
   /** Tracks a result of `call` that has no time limit. Prefer {@link Client.acquire}. */
   constructor (client: Client, grant: Guard, releaseFunction?: string)
   readonly client: Client
+  /**
+   * A view of the client whose writes and recipe calls fail unless this grant is held. It works in any callback and at any
+   * later time, and the loss of another grant does not affect it.
+   */
+  readonly guarded: Client
   /** The complete result of the recipe function that returned the grant. */
   readonly result: Result
   /** Of a grant with several nodes, as from `lockAll`: all of them. As a guard, the grant covers them all. */

@@ -156,6 +156,9 @@ class Access {
     const files = this.#credentials !== null ? [readCredentials(this.#credentials)] : this.#file ? [readFile(this.#file)] : []
     if (!files[0]?.blocks.length) files.push(...this.#tlsFiles.map(readFile))
     const { servers: listed, cluster, key } = files[0]?.settings ?? {}
+    if (this.#file && !this.#servers && !listed && !this.#fallbackServers) {
+      throw createError('config', `${this.#file} lists no servers: export the access file again, or set TIDELOCK_SERVERS`)
+    }
     const source = this.#servers ? 'the option `servers`' : listed ? this.#file || OPTION : 'TIDELOCK_SERVERS'
     const servers = parseServers(this.#servers || listed || this.#fallbackServers, source)
     const blocks = files.flatMap(file => file.blocks)

@@ -31,7 +31,11 @@ class Backlog {
   }
 
   add (write) {
-    if (write.waitKey === undefined && this.#queue.length === 0) return this.#submit(write)
+    if (write.waitKey === undefined && this.#queue.length === 0 && !write.awaited) return this.#submit(write)
+    write.awaited?.then(() => {
+      write.awaited = undefined
+      this.#drain()
+    })
     this.#queue.push(write)
     this.#drain()
   }
@@ -50,6 +54,7 @@ class Backlog {
   #drain () {
     while (this.#queue.length > 0) {
       const write = this.#queue.first
+      if (write.awaited) return
       const line = this.#lines.get(write.waitKey)
       if (line && !write.settled && !line.waits && !this.#hasRoom(line)) return this.#probe(line)
       this.#queue.shift()

@@ -18,7 +18,7 @@ const locks = require('./recipes/locks')
 const { PartitionsLoop } = require('./recipes/partitions')
 const { Queue } = require('./recipes/queue')
 const { Registry } = require('./recipes/registry')
-const { asyncDispose, getCore, runBlock } = require('./symbols')
+const { asyncDispose, getCore, guardedBy, runBlock } = require('./symbols')
 const { Watch } = require('./watch')
 
 /** The spellings that are mistaken for each option of `connect`, in lower case and without separators. */
@@ -27,6 +27,7 @@ const SPELLINGS = Object.entries({
   cluster: /^cluster$/,
   credentials: /^credentials$/,
   ignoreDistance: /^ignoredistance$/,
+  lazy: /^lazy(connect)?$/,
   prefix: /^prefix$/,
   reopenSession: /^reopen(sessions?)?$/,
   servers: /^servers$/,
@@ -50,7 +51,8 @@ class Client extends EventEmitter {
 
   static async connect (options) {
     const client = new Client(checkConnectOptions(options))
-    await client.#core.start(options?.signal)
+    if (options?.lazy) client.#core.startInBackground()
+    else await client.#core.start(options?.signal)
     return client
   }
 
@@ -59,21 +61,26 @@ class Client extends EventEmitter {
     this.#core = new Core(options, (event, value) => this.emit(event, value))
   }
 
-  get id () { return this.#core.sessionInfo.id }
-  get timeout () { return this.#core.sessionInfo.timeout }
-  get cluster () { return this.#core.cluster }
-  get hasSession () { return !this.#core.isClosed && Boolean(this.#core.session?.isAlive) }
-  get over () { return this.#core.writeError }
+  get id () { return this[getCore]().sessionInfo.id }
+  get timeout () { return this[getCore]().sessionInfo.timeout }
+  get cluster () { return this[getCore]().cluster }
+  get hasSession () { return !this[getCore]().isClosed && Boolean(this[getCore]().session?.isAlive) }
+  get over () { return this[getCore]().writeError }
 
-  status () { return this.#core.status }
-  async openSession (options) { await this.#core.openSession(checkOptions(options)) }
-  async close (options) { await this.#core.close(checkOptions(options)) }
+  status () { return this[getCore]().status }
+
+  async openSession (options) {
+    await this[getCore]().openSession(checkOptions(options))
+    this[getCore]().fence.lostNodes.clear()
+  }
+
+  async close (options) { await this[getCore]().close(checkOptions(options)) }
   [asyncDispose] () { return this.close() }
 
   // Nodes
 
   async get (path, options) {
-    const { data, stat } = await read(this.#core, 'get', [this.#core.prefix.add(path)], options)
+    const { data, stat } = await read(this[getCore](), 'get', [this[getCore]().prefix.add(path)], options)
     return { data, version: stat.version, token: stat.czxid, stat }
   }
 
@@ -86,12 +93,12 @@ class Client extends EventEmitter {
     }
   }
 
-  children (path, options) { return listChildren(this.#core, path, options) }
-  async create (path, data, options) { return (await withPrefix(write, this.#core, 'create', [path, data], options)).path }
-  async set (path, data, options) { return (await withPrefix(write, this.#core, 'set', [path, data], options)).stat.version }
-  async delete (path, options) { await withPrefix(write, this.#core, 'delete', [path], options) }
+  children (path, options) { return listChildren(this[getCore](), path, options) }
+  async create (path, data, options) { return (await withPrefix(write, this[getCore](), 'create', [path, data], options)).path }
+  async set (path, data, options) { return (await withPrefix(write, this[getCore](), 'set', [path, data], options)).stat.version }
+  async delete (path, options) { await withPrefix(write, this[getCore](), 'delete', [path], options) }
   mirror (path, options) { return new Mirror(this, path, options) }
-  watch (path, options) { return new Watch(this.#core, path, options) }
+  watch (path, options) { return new Watch(this[getCore](), path, options) }
 
   // Locks and elections
 
@@ -124,7 +131,7 @@ class Client extends EventEmitter {
   async * leaders (path, { signal = undefined } = {}) {
     try {
       for (let after; ;) {
-        const seen = await call(this.#core, 'election.observe', { path: this.fullPath(path), after }, { signal }, OWN)
+        const seen = await call(this[getCore](), 'election.observe', { path: this.fullPath(path), after }, { signal }, OWN)
         yield seen?.value
         after = seen?.after ?? 0
       }
@@ -135,7 +142,7 @@ class Client extends EventEmitter {
 
   // Other recipes
 
-  async putRecipes (directory, options) { return putRecipes(this.#core, directory, checkOptions(options)) }
+  async putRecipes (directory, options) { return putRecipes(this[getCore](), directory, checkOptions(options)) }
   async runPartitions (path, count, task, options) { await new PartitionsLoop(this, path, count, task, options).run() }
   election (path) { return new Election(this, path) }
   config (path) { return new Config(this, path) }
@@ -145,21 +152,27 @@ class Client extends EventEmitter {
 
   // Untyped requests
 
-  fullPath (path) { return this.#core.prefix.add(path) }
+  fullPath (path) { return this[getCore]().prefix.add(path) }
   async call (name, args, options, release) {
-    return call(this.#core, name, this.#core.prefix.checked(args), options, { back: release ?? undefined })
+    return call(this[getCore](), name, this[getCore]().prefix.checked(args), options, { back: release ?? undefined })
   }
 
-  async query (name, args, options) { return query(this.#core, name, this.#core.prefix.checked(args), options) }
-  async read (method, args, options) { return withPrefix(read, this.#core, method, args, options) }
+  async query (name, args, options) { return query(this[getCore](), name, this[getCore]().prefix.checked(args), options) }
+  async read (method, args, options) { return withPrefix(read, this[getCore](), method, args, options) }
   async write (method, args, options) {
     if ('release' in checkOptions(options)) return commit(this, method, args, options)
-    return withPrefix(write, this.#core, method, args, options)
+    return withPrefix(write, this[getCore](), method, args, options)
   }
 
   toJSON () { return { cluster: this.cluster, id: this.id, hasSession: this.hasSession } }
   [inspect.custom] (_depth, options) { return `Client ${inspect(this.toJSON(), options)}` }
   [getCore] () { return this.#core }
+
+  /** A view differs only in its core, so the methods above never use `#core` directly. */
+  [guardedBy] (grant) {
+    const core = this.#core.view(grant)
+    return new Proxy(this, { get: (client, key, view) => key === getCore ? () => core : Reflect.get(client, key, view) })
+  }
 }
 
 module.exports = { Client }

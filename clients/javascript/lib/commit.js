@@ -13,7 +13,7 @@ const { checkSignal, onAbort } = require('./time')
 
 function checkRelease (client, method, grant) {
   if (method !== 'multi') throw createError('bad_option', 'the option `release` applies only to `multi`')
-  if (!(grant instanceof Grant) || grant.client !== client) {
+  if (!(grant instanceof Grant) || grant.client !== (client[getCore]().bound?.client ?? client)) {
     throw createError('bad_params', 'the option `release` must be a grant of this client')
   }
   if (grant[holding].giveBack) {
@@ -27,9 +27,9 @@ async function sendTransaction (core, args, grant, options, signal) {
   if (!grant.held && !core.isClosed) {
     throw createError('guard_failed', `the lock or other grant ${grant.path} is no longer held, so nothing was written`)
   }
-  const isOwn = options.guard === UNGUARDED
-  const guard = isOwn || !('guard' in options) ? [grant] : [grant, options.guard].flat()
-  const send = (_core, method, full, all) => write(core, method, full, all, isOwn)
+  const isOptedOut = options.guard === UNGUARDED
+  const guard = isOptedOut || !('guard' in options) ? [grant] : [grant, options.guard].flat()
+  const send = (_core, method, full, all) => write(core, method, full, all, { isOwn: isOptedOut && !core.bound })
   return withPrefix(send, core, 'multi', args, { ...options, guard, signal })
 }
 

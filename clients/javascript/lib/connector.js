@@ -66,6 +66,8 @@ class Connector {
     }
   }
 
+  get founding () { return this.#pin.founding }
+
   /** Connects, unless a link exists or an attempt is in progress. */
   start () {
     if (!this.#attempt && !this.#cancelPause) this.#connect()

@@ -15,7 +15,8 @@ const { Connector } = require('./connector')
 const { Dispatcher } = require('./dispatcher')
 const { encodeBody, encodeWrite } = require('./encode')
 const { TidelockError, createError, isRefusal, isTemporary, nameSubject } = require('./errors')
-const { enclosingHoldings, outsideBlocks, sendDeferred } = require('./guards')
+const { ClientFence } = require('./fence')
+const { enclosingHoldings, outsideBlocks } = require('./guards')
 const { Holdings } = require('./holdings')
 const { publish } = require('./log')
 const { Prefix } = require('./prefix')
@@ -48,6 +49,9 @@ class Core {
   dispatcher = new Dispatcher(this)
   subscriptions = new Subscriptions(this)
   holdings = new Holdings(this)
+  fence = new ClientFence(this)
+  /** @type {import('./grant').Grant | undefined} Is set only in a guarded view. */
+  bound = undefined
   /** @type {Set<import('./loop').Loop>} */
   loops = new Set()
   /** The IDs of this client's latest sessions. */
@@ -57,12 +61,11 @@ class Core {
   /** The releases in flight. Their outcomes may show a loss, so the session is closed after them. */
   releases = new Set()
   #closeController = new AbortController()
-  #backlog = new Backlog(write => this.dispatcher.submit(write), () => this.#barrier())
+  #backlog = new Backlog(write => this.#send(write), () => this.#barrier())
   #connector
   #emit
   #timeout
   #reopens
-  #awaitsReleases
   #expiryReason = null
   #sessionWaiters = new Set() // requests that wait for a session
   #opening = null
@@ -80,7 +83,6 @@ class Core {
     this.#timeout = duration('timeout', options.timeout ?? DEFAULT_TIMEOUT_MS)
     this.#wantsSession = options.session !== false
     this.#reopens = Boolean(options.reopenSession ?? this.#wantsSession)
-    this.#awaitsReleases = this.#reopens && !options.reopenSession
     if (this.#wantsSession) {
       const timeout = duration('session', options.session ?? DEFAULT_TIMEOUT_MS)
       this.sessionInfo.timeout = Math.ceil(Math.min(timeout, Number.MAX_SAFE_INTEGER))
@@ -92,6 +94,7 @@ class Core {
 
   get link () { return this.#connector.link }
   get cluster () { return this.#connector.cluster }
+  get founding () { return this.#connector.founding }
   get trouble () { return this.#connector.trouble }
 
   get closeSignal () { return this.#closeController.signal }
@@ -125,6 +128,15 @@ class Core {
       'option `session: false`')
   }
 
+  /** Returns this core as a grant's guarded view sees it. */
+  view (grant) {
+    return new Proxy(this, {
+      get: (core, key) => key === 'bound' ? grant : typeof core[key] === 'function' ? core[key].bind(core) : core[key]
+    })
+  }
+
+  startInBackground () { this.#wake() }
+
   /** Waits for the first connection, and for the first session if the client has sessions. */
   async start (signal) {
     const cleanups = []
@@ -152,7 +164,6 @@ class Core {
    * @param {(result: any) => any} [convert] runs before any later message is handled, and must not throw
    */
   run (request, { timeout, signal }, convert) {
-    sendDeferred()
     request.prefix = this.prefix
     const outcome = new Promise((resolve, reject) => {
       checkSignal(signal)
@@ -174,7 +185,10 @@ class Core {
 
   submit (request) {
     if (this.isClosed && !(request.isCleanup && this.session)) return request.fail(closedError())
-    if (request instanceof Write) return this.#submitWrite(request)
+    if (request instanceof Write) {
+      const error = request.isBare && this.fence.admit(request)
+      return error ? request.fail(error) : this.#submitWrite(request)
+    }
     if (!this.session) this.#wake()
     this.dispatcher.submit(request)
   }
@@ -260,8 +274,10 @@ class Core {
   notified (name, params) {
     const isOurs = params[0] === this.session?.id
     if (name === 'session_ended' && isOurs) this.session.end('the server ended the session')
-    else if (name === 'ephemeral_deleted' && isOurs) this.holdings.deleted(params[1], params[2], params[3])
-    else this.subscriptions.notified(name, params)
+    else if (name === 'ephemeral_deleted' && isOurs) {
+      this.fence.nodeDeleted(params[1], params[2])
+      this.holdings.deleted(params[1], params[2], params[3])
+    } else this.subscriptions.notified(name, params)
   }
 
   /** Limits the time for which a request waits for a server, unless its session or its caller does. */
@@ -283,7 +299,7 @@ class Core {
     this.#expiryReason = reason
     this.#wantsSession = this.#reopens && !this.isClosed
     const error = () => this.isClosed ? closedError() : createError('session_expired', reason)
-    if (this.#awaitsReleases) this.holdings.awaitReleases()
+    this.fence.sessionEnded()
     this.#failWrites(error)
     // Such a session is left to expire on the servers, because closing it would skip the lock delay.
     if (mayStillExist) this.#connector.drop(new Error(this.trouble))
@@ -305,7 +321,6 @@ class Core {
   }
 
   #submitWrite (write) {
-    if (this.holdings.unreleased.size > 0 && write.isBare) return write.fail(this.holdings.unreleasedError)
     if (this.session) {
       write.session = this.session
       return this.#backlog.add(write)
@@ -313,6 +328,10 @@ class Core {
     const error = this.#sessionWaiters.size > 0 ? null : this.writeError
     if (error) write.fail(error)
     else this.#awaitSession(write)
+  }
+
+  #send (write) {
+    if (!(write.fence || write.holding) || this.fence.prepare(write)) this.dispatcher.submit(write)
   }
 
   /** Sends a write without any effect. Its response follows those of all earlier calls that do not wait. */

@@ -30,11 +30,7 @@ async function readFiles (location) {
 /** Returns the first plan in which no migration is running. */
 async function awaitPlan (core, files, verify, limits) {
   for (;;) {
-    const plan = await read(core, 'recipe.plan', [files], { ...limits(), verify }).catch(error => {
-      if (error?.code !== 'unknown_method') throw error
-      throw createError(error.code, 'storing recipes needs servers of release 0.5.0 or later: ' +
-        'upgrade the servers, or use `tidelock recipe put`')
-    })
+    const plan = await read(core, 'recipe.plan', [files], { ...limits(), verify })
     if (plan.migrating.length === 0) return plan
     await sleep(POLL_MS, true)
   }

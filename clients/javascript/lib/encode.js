@@ -154,7 +154,13 @@ function encodeWrite (method, args, options) {
   return { body, options: checked }
 }
 
+/** Adds options to the result of `encodeWrite`. */
+function extendOptions (write, more) {
+  Object.assign(write.options, normalize(more, DEPTH_MAX - 2))
+  if (write.body.length + encodeTrusted(write.options).length > REQUEST_BYTES_MAX) throw tooLarge()
+}
+
 /** Encodes one value as MessagePack. */
 const pack = value => Buffer.from(encodeChecked(value, 99, Infinity))
 
-module.exports = { encodeBody, encodeTrusted, encodeWrite, pack, wireNumber }
+module.exports = { encodeBody, encodeTrusted, encodeWrite, extendOptions, pack, wireNumber }

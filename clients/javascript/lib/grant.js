@@ -4,12 +4,12 @@
 const { inspect } = require('./node').util
 const { kindOf } = require('./built-ins')
 const { createError } = require('./errors')
-const { Fence, UNGUARDED, defer, enclosingGrants, lift, whileBlocked } = require('./guards')
+const { Fence, lift } = require('./guards')
 const { deletedError, releasedError } = require('./holdings')
 const { OWN, call, checkOptions, endGrant, isGrant, kindWithRelease, referenceOf } = require('./operations')
 const { nameOf } = require('./reporter')
 const {
-  asyncDispose, exchange, getCore, holding, interrupt, limitHold, reference, runBlock, setDeadline, surrender
+  asyncDispose, exchange, getCore, guardedBy, holding, interrupt, limitHold, reference, runBlock, setDeadline, surrender
 } = require('./symbols')
 const { after, now, waitFor } = require('./time')
 
@@ -68,6 +68,7 @@ class Grant {
   #failure // what the work on a claim has thrown, which a dead letter keeps
   #blocks = 0
   #isInUse = false
+  #guarded
 
   /**
    * @param {import('./client').Client} client
@@ -75,8 +76,8 @@ class Grant {
    * @param {string | ReturnType<typeof kindOf>} [kind] an application passes the name of the release function
    */
   constructor (client, result, kind = '') {
-    this.#client = client
-    this.#core = client[getCore]()
+    this.#client = client[getCore]().bound?.client ?? client
+    this.#core = this.#client[getCore]()
     this.#kind = typeof kind === 'string' ? kindOfAdopted(result, kind) : kind
     this.#result = result
     const { prefix, reporter } = this.#core
@@ -85,6 +86,7 @@ class Grant {
     this.token = token
     if (paths) this.paths = paths.map(each => prefix.strip(each))
     this.#holding = this.#core.holdings.add(path, paths ?? [path], token)
+    if (!this.#holding.isOver) this.#core.fence.grants.set(this.#holding, this)
     if (reporter) this.#holding.origin = reporter.begin('', this.path)
     this.#holding.isShared = this.#kind.isShared
     this.#mayRemain = Boolean(paths) // after the loss of one of several locks, the others are still held
@@ -125,6 +127,7 @@ class Grant {
   }
 
   get client () { return this.#client }
+  get guarded () { return (this.#guarded ??= this.#client[guardedBy](this)) }
   get result () { return this.#result }
   get signal () { return this.#holding.signal }
 
@@ -237,7 +240,11 @@ class Grant {
     return `${this.constructor.name} ${inspect({ ...this.toJSON(), held: this.held }, options)}`
   }
 
-  [interrupt] (reason) { this.#holding.interrupt(reason) }
+  /** Asks the holder to hand the grant over. */
+  [interrupt] (reason) {
+    this.#holding.isRecalled ||= !this.#holding.isOver
+    this.#holding.interrupt(reason)
+  }
 
   /**
    * Runs a call that deletes the grant's node if it resolves to a true value. If the call is abandoned and the node is
@@ -269,12 +276,14 @@ class Grant {
     lift(this)
     if (this.#ending) return this.#ending.then(() => false)
     const isLost = Boolean(this.loss)
-    this.#core.holdings.unreleased.delete(this.#holding)
+    this.#core.fence.grants.delete(this.#holding)
     const needsCall = !this.#holding.isOver || this.#mayRemain
     // The signal's listeners run before another client can acquire the grant, and may call release again.
     let send = _outcome => {}
     this.#ending = new Promise(resolve => { send = resolve })
     this.#core.holdings.end(this.#holding, null)
+    const answered = () => { this.#holding.ending = null }
+    if (!isLost) this.#holding.ending = this.#ending.then(answered, answered)
     if (this.#blocks === 0) this.#core.holdings.blocks.leave(this.#holding)
     if (needsCall && isLost && this.#isClaim) this.#callToEnd(this.#kind.release, unused).catch(() => {})
     send(needsCall && !(isLost && this.#isClaim) && this.#callToEnd(name, unused))
@@ -312,8 +321,6 @@ class Grant {
 async function acquire (client, name, args, options, how = {}) {
   const { Class = Grant, release = '', late, converted } = how
   const core = client[getCore]()
-  // An acquisition lacks the usual guards, because a block's task may wait for the block's own lock.
-  const isNested = options?.guard !== UNGUARDED && enclosingGrants(core).length > 0
   const [sent, kind] = [now(), kindOf(name, release)]
   const origin = core.reporter?.begin(name, converted?.[holding].origin.path ?? core.prefix.strip(args?.path ?? args?.paths?.[0]))
   const convert = value => {
@@ -324,20 +331,7 @@ async function acquire (client, name, args, options, how = {}) {
     if (origin) granted[holding].origin = origin.next()
     return granted
   }
-  /** @type {any} */
-  let outcome
-  let isSent = false
-  const send = (given = options) => {
-    if (isSent) return
-    isSent = true
-    outcome = call(core, name, args, given, { kind, convert, late, ...OWN })
-  }
-  if (isNested && !converted && !args?.try && hasNoLimit(options)) {
-    defer(send)
-    await await undefined // the callers need two microtasks to begin waiting for this function
-    if (!isSent) send(whileBlocked(core, options))
-  }
-  send()
+  const outcome = call(core, name, args, options, { kind, convert, late, converted, isAcquisition: true })
   if (origin) outcome.then(granted => origin.waited(granted ? 'acquired' : 'taken'), error => origin.waited(nameOf(error)))
   const grant = await outcome
   if (!grant) return null
@@ -350,8 +344,6 @@ async function acquire (client, name, args, options, how = {}) {
   }
   return grant
 }
-
-const hasNoLimit = options => ['wait', 'timeout', 'timeout_ms', 'signal', 'guard'].every(name => options?.[name] === undefined)
 
 /** The application's own call of any function. */
 async function acquireAny (client, name, args, allOptions) {

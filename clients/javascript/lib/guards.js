@@ -1,51 +1,43 @@
 /**
  * The guards of a write: those of the blocks around the caller, and the explicit one. A block's fence is in an
- * AsyncLocalStorage, so everything that the block starts inherits it.
+ * AsyncLocalStorage, so everything that the block starts inherits it. That can only fail a write: it never exempts one
+ * from the client's fence, in fence.js.
  */
 'use strict'
 
 const { AsyncLocalStorage } = require('./node').async_hooks
-const { awaitingBlocks, countPromises } = require('./awaiting')
 const { createError } = require('./errors')
 const { getCore, holding, reference } = require('./symbols')
 
-/** As a `guard`, this exempts a write from the guards of the enclosing blocks. */
+/** As a `guard`, this exempts a call from the client's fence and from the enclosing blocks. */
 const UNGUARDED = Symbol.for('tidelock.unguarded')
 const IMPOSSIBLE_TOKEN = 2n ** 63n - 1n
 const NONE = []
+const OUTER_LOCK = /^([0-9a-f]{1,16}) (\d{1,19}) (\/.*)$/s
 
 /** @type {import('node:async_hooks').AsyncLocalStorage<Fence[]>} */
 const storage = new AsyncLocalStorage()
 const fences = () => storage.getStore() ?? NONE
 let effective = 0 // the fences that guard writes, or may have to fail them
-let stopCounting = () => {}
-let begun = 0
 
 /** Before Node.js 24, an enabled storage slows down every promise of the process. The next block enables it again. */
 function retireFence () {
-  if (--effective > 0) return
-  storage.disable()
-  stopCounting()
+  if (--effective === 0) storage.disable()
 }
 
-/** The fence of a lost grant or a failed block stays effective for as long as a task of its block can reach it. */
+/** The fence of a grant that was taken away stays effective for as long as a task of its block can reach it. */
 const lostFences = new FinalizationRegistry(retireFence)
 
 /** Makes a grant guard the writes of one block. */
 class Fence {
-  /** Whether the block has ended, or has released its grant. Only a loss or a failure still fails the writes. */
+  /** Whether the block has ended, or has released its grant. The writes then fail only if the grant was taken away. */
   isLifted = false
-  /** Whether the block's code has thrown. Its other tasks, as in `Promise.all`, may still be running. */
-  hasFailed = false
-  /** See awaiting.js. */
-  pending = 0
-  deferred = null
-  frameName = `block${++begun}`
+  hasEnded = false
   #grant
 
   constructor (grant) {
     this.#grant = grant
-    if (effective++ === 0) stopCounting = countPromises(() => fences().at(-1))
+    effective++
   }
 
   /** After an upgrade or a downgrade, the new grant guards in place of the old one. */
@@ -54,24 +46,18 @@ class Fence {
     return this.#grant
   }
 
-  run (work) {
-    const block = async () => {
-      try {
-        const outer = fences().filter(fence => !fence.isLifted || fence.hasFailed || fence.grant.loss)
-        return await storage.run([...outer, this], work)
-      } catch (error) {
-        this.hasFailed = true
-        throw error
-      } finally {
-        this.isLifted = true
-      }
+  /** A new block replaces the fences of the blocks that have ended. */
+  async run (work) {
+    try {
+      return await storage.run([...fences().filter(fence => !fence.hasEnded), this], work)
+    } finally {
+      this.isLifted = this.hasEnded = true
     }
-    return Object.defineProperty(block, 'name', { value: this.frameName })()
   }
 
-  /** The release has shown whether the grant was lost. A closed client fails its writes by itself. */
+  /** The release has shown whether the grant was lost. */
   settle () {
-    if ((this.hasFailed || this.grant.loss) && this.grant.loss?.code !== 'closed') lostFences.register(this, undefined)
+    if (this.grant.loss || this.grant[holding].isRecalled) lostFences.register(this, undefined)
     else retireFence()
   }
 }
@@ -87,54 +73,39 @@ function lift (grant) {
   for (const fence of fences()) fence.isLifted ||= fence.grant === grant
 }
 
-/** The code of the caller's block has failed, although the block will not see the error. */
-function failBlock () {
-  fences().at(-1).hasFailed = true
+/** Returns the grants of the `tidelock lock` commands around this process. */
+function outerLocks () {
+  return (process.env.TIDELOCK_GUARDS ?? '').split('\n').filter(Boolean).map(line => {
+    const [, cluster, token, path] = OUTER_LOCK.exec(line) ?? []
+    if (!path) throw createError('config', 'TIDELOCK_GUARDS is damaged: pass it on unchanged, or unset it')
+    return [path, BigInt(token), cluster]
+  })
 }
 
-/** Returns the client's grants that guard the caller's writes, or throws if one of them has ended. */
-function enclosingGrants (core) {
+function endedError (grant) {
+  const { loss } = grant
+  const how = loss ? `lost (${loss.message})` : grant[holding].isRecalled ? 'handed over' : 'released'
+  return createError('guard_failed', `this call depends on the lock or other grant ${grant.path}, which was ${how}: ` +
+    'make it outside that grant\'s block, or pass { guard: UNGUARDED } to the client itself')
+}
+
+/**
+ * Returns the grants of the blocks around the caller, of any client, or throws if one was taken away. Only a running
+ * block of this client fails an acquisition.
+ */
+function enclosingGrants (core, isAcquisition = false, onlyItsOwn = false) {
   const grants = []
-  for (const { grant, isLifted, hasFailed } of core.isClosed ? NONE : fences()) {
-    if (grant.client[getCore]() !== core) continue
-    const { loss } = grant
-    if (hasFailed && !loss) {
-      throw createError('guard_failed', `this code was started under the lock or other grant ${grant.path}, by a block that ` +
-        'has failed: start it outside the block, or pass { guard: UNGUARDED }')
-    }
-    if (loss || !(isLifted || grant.held)) {
-      const how = loss ? `lost (${loss.message})` : 'released outside its block, or with a transaction'
-      throw createError('guard_failed', `this code runs under the lock or other grant ${grant.path}, which was ${how}: ` +
-        'end its block first, or pass { guard: UNGUARDED }')
-    }
-    if (!isLifted) grants.push(grant)
+  for (const { grant, isLifted, hasEnded } of core.isClosed ? NONE : fences()) {
+    const theirs = grant.client[getCore]()
+    const isForeign = theirs.fence !== core.fence
+    if (isForeign && (onlyItsOwn || (core.founding && core.founding !== theirs.founding))) continue
+    if ((isLifted && grant[holding].isReleased) || (isAcquisition && hasEnded)) continue
+    const isTaken = grant.loss || (!grant.held && (grant[holding].isRecalled || !isLifted))
+    // The leader decides for a client that has not learned its cluster's ID yet.
+    if (isTaken && core.founding && !core.bound && !(isAcquisition && isForeign)) throw endedError(grant)
+    grants.push(grant)
   }
   return grants
-}
-
-/** Makes the request that the caller's blocks hold back, so that their calls keep their order. */
-function sendDeferred () {
-  for (const fence of fences()) {
-    const send = fence.deferred
-    fence.deferred = null
-    send?.()
-  }
-}
-
-/** `send` runs before the next request of the caller's block, if there is one. */
-function defer (send) {
-  sendDeferred()
-  fences().at(-1).deferred = send
-}
-
-/** As a guard: the caller cannot release the grants of the guards after it. */
-const BLOCKED = { token: 0, [reference]: () => ({ path: '/' }) }
-
-/** Returns the options that tell the leader which grants stay held while the calling async function waits. */
-function whileBlocked (core, options) {
-  const grants = awaitingBlocks(fences()).filter(({ grant, isLifted }) => !isLifted && grant.held).map(fence => fence.grant)
-    .filter(grant => grant.client[getCore]() === core)
-  return grants.length > 0 ? { ...options, guard: [BLOCKED, ...grants] } : options
 }
 
 /** The servers keep a grant for a short time after the client has reported its loss. */
@@ -155,31 +126,35 @@ function nodesOf (grant, prefix) {
   return (Array.isArray(paths) ? paths : [path]).map(each => [own || prefix.contains(each) ? each : prefix.add(each), token])
 }
 
-function addNode (nodes, node) {
-  if (!nodes.some(other => other[0] === node[0] && other[1] === node[1])) nodes.push(node)
-}
-
-/**
- * Returns the nodes that guard a write, each with its token, or undefined if there are none.
- * @param {{ guard?: any }} options
- * @param {boolean} isOwn whether the write is the library's own, which no block guards
- */
-function guardsOf (core, options, isOwn) {
-  const isExplicit = 'guard' in options
-  if (isExplicit ? options.guard === UNGUARDED : isOwn || fences().length === 0) return undefined
-  const nodes = []
-  for (const grant of isOwn ? NONE : enclosingGrants(core)) {
-    for (const path of grant[holding].paths) addNode(nodes, [path, grant.token])
-  }
-  if (isExplicit) {
-    for (const grant of options.guard?.length > 0 ? [options.guard].flat() : [options.guard]) {
-      for (const node of nodesOf(grant, core.prefix)) addNode(nodes, node)
-    }
-  }
+function explicitNodes (core, options) {
+  const { guard } = options
+  const given = !('guard' in options) || guard === UNGUARDED ? NONE : guard?.length > 0 ? [guard].flat() : [guard]
+  if (core.bound && !core.bound.held) throw endedError(core.bound)
+  const nodes = [...given, ...core.bound ? [core.bound] : NONE].flatMap(grant => nodesOf(grant, core.prefix))
   return nodes.length > 0 ? nodes : undefined
 }
 
-module.exports = {
-  Fence, UNGUARDED, defer, enclosingGrants, enclosingHoldings, failBlock, guardsOf, lift, outsideBlocks, sendDeferred,
-  whileBlocked
+const NO_GUARDS = {}
+const BARE = { isBare: true }
+
+/**
+ * Returns what a write depends on. Without `fence` or `holding`, the enclosing `tidelock lock` commands do not count.
+ * The enclosing blocks do not guard an acquisition, because a block's task may wait for the block's own lock.
+ * @param {{ guard?: any }} options
+ * @param {{ isOwn?: boolean, isAcquisition?: boolean, converted?: any }} how no block guards the library's own calls
+ * @returns {{ guard?: any[], fence?: any[], holding?: any[], isBare?: boolean }}
+ */
+function guardsOf (core, options, how) {
+  const { isOwn, isAcquisition, converted } = how
+  const isExplicit = 'guard' in options
+  if (isOwn) return isExplicit ? { guard: explicitNodes({ prefix: core.prefix }, options) } : NO_GUARDS
+  if (!isExplicit && !isAcquisition && !core.bound && fences().length + core.fence.outer.length === 0) return BARE
+  const guard = explicitNodes(core, options)
+  if (options.guard === UNGUARDED) return { guard }
+  // A grant of this client shows that the write does not belong to another client's block.
+  const grants = enclosingGrants(core, isAcquisition, !isAcquisition && options.guard?.client?.[getCore]?.() === core)
+  const held = grants.length + core.fence.outer.length > 0 ? grants.filter(grant => grant !== converted) : undefined
+  return isAcquisition || core.bound ? { guard, holding: held } : { guard, fence: held && grants, holding: held, isBare: !guard }
 }
+
+module.exports = { Fence, UNGUARDED, enclosingGrants, enclosingHoldings, guardsOf, lift, outerLocks, outsideBlocks }

@@ -21,8 +21,12 @@ class Holding {
   successor = null
   /** Whether another grant of this client may have the same node, and release it. */
   isShared = false
-  /** Whether a block guards the writes under the grant, or a registration looks after it. */
+  /** Whether a block guards the writes under the grant. */
   isScoped = false
+  /** Whether its holder was asked to hand it over. */
+  isRecalled = false
+  /** @type {Promise<unknown> | null} A release without a response, which may show a loss. */
+  ending = null
   /** While a call is about to delete the node: whether the node is already gone. */
   conversion = null
   /** Whether such a call has failed. If the caller abandoned it, it can still delete the node. */
@@ -40,6 +44,9 @@ class Holding {
     this.path = path
     this.token = token
   }
+
+  /** Whether its holder is known to have ended it voluntarily. */
+  get isReleased () { return this.isOver && !(this.ending || this.loss || this.isRecalled) }
 
   get signal () {
     this.#controller ??= new AbortController()
@@ -67,12 +74,11 @@ class Holding {
 
 class Holdings {
   blocks = new Blocks()
-  /** The holdings that were lost with their session and have no scope. A write without a guard may rely on one of them. */
-  unreleased = new Set()
   #core
   #all = new Set()
   #byNode = new Map()
   #unchecked = []
+  #subscribed = {}
 
   /** @param {import('./core').Core} core */
   constructor (core) { this.#core = core }
@@ -105,6 +111,7 @@ class Holdings {
     }
     holding.origin?.ended()
     if (loss) this.#log(holding, loss)
+    else this.#core.fence.grants.delete(holding)
     holding.end(loss)
   }
 
@@ -112,17 +119,6 @@ class Holdings {
   lose (holding, loss) {
     if (!holding.isOver) return this.end(holding, loss)
     if (!holding.loss) this.#log(holding, holding.loss = loss)
-  }
-
-  /** Precedes the loss of all holdings with their session. */
-  awaitReleases () {
-    for (const holding of this.#all) if (!holding.isScoped) this.unreleased.add(holding)
-  }
-
-  get unreleasedError () {
-    const [{ path }] = this.unreleased
-    return createError('session_expired', `the lock or other grant ${this.#core.prefix.strip(path)} was lost with its ` +
-      'session, and this write has no guard: release that grant first, or pass { guard: UNGUARDED }')
   }
 
   endAll (loss) { [...this.#all].forEach(holding => this.end(holding, loss)) }
@@ -142,6 +138,14 @@ class Holdings {
       else if (byOwner) this.#vanished(holding, path)
       else this.end(holding, deletedError(path))
     }
+  }
+
+  /** Makes the server report the deletions of the session's ephemeral nodes. */
+  subscribe (path, token) {
+    const { link, session } = this.#core
+    if (!link || !session || (this.#subscribed.link === link && this.#subscribed.session === session)) return
+    this.#subscribed = { link, session }
+    link.insist('grant.watch', session.id, path, token).catch(() => {})
   }
 
   /** Notifications are not repeated, so each connection checks every grant. */

@@ -7,7 +7,7 @@ const { shareTimeout } = require('./time')
 
 const ATTEMPTS = 10
 
-/** Resolves to null if the snapshot has ended, or if the children have changed on a server of release 0.4.0. */
+/** Resolves to null if the snapshot has ended. */
 async function readPages (readAfter) {
   const first = await readAfter(undefined, {})
   const pages = [first.value ?? first]
@@ -15,7 +15,7 @@ async function readPages (readAfter) {
     const result = await readAfter(pages.at(-1), { snapshot: first.snapshot }).catch(error => {
       if (error?.code !== 'bad_option') throw error
     })
-    if (!result || result.stat?.pzxid !== first.stat?.pzxid) return null
+    if (!result) return null
     pages.push(result.value ?? result)
   }
   return pages
@@ -28,8 +28,7 @@ async function list (subject, allOptions, readAfter) {
     const pages = await readPages((last, options) => readAfter(last, { ...remaining(), ...options }))
     if (pages) return pages
   }
-  throw nameSubject(createError('busy', 'the nodes kept changing during the listing: retry, and upgrade servers older ' +
-    'than 0.5.0'), subject)
+  throw nameSubject(createError('busy', 'the listing\'s snapshot ended too often: retry'), subject)
 }
 
 async function listChildren (core, path, allOptions) {

@@ -15,8 +15,7 @@ const load = () => ({
   timers: require('node:timers'),
   tls: require('node:tls'),
   url: require('node:url'),
-  util: require('node:util'),
-  v8: require('node:v8')
+  util: require('node:util')
 })
 
 /** @type {ReturnType<typeof load>} */

@@ -13,9 +13,8 @@ import timers from 'node:timers'
 import tls from 'node:tls'
 import url from 'node:url'
 import util from 'node:util'
-import v8 from 'node:v8'
 import imports from './node-imports.js'
 
 imports.modules = {
-  async_hooks, crypto, diagnostics_channel, events, fs, net, os, path, perf_hooks, process, timers, tls, url, util, v8
+  async_hooks, crypto, diagnostics_channel, events, fs, net, os, path, perf_hooks, process, timers, tls, url, util
 }

@@ -7,7 +7,7 @@ const { encodeBody, encodeWrite } = require('./encode')
 const { createError } = require('./errors')
 const { guardsOf } = require('./guards')
 const { Request, Write } = require('./request')
-const { reference } = require('./symbols')
+const { holding, reference } = require('./symbols')
 const { duration, now, wholeMs } = require('./time')
 
 const WAIT_GRACE_MS = 500 // lets the server's response arrive, so that a wait of 0 still gets a free lock
@@ -17,6 +17,7 @@ const NO_LIMITS = { timeout: undefined, signal: undefined }
 const OWN = { isOwn: true }
 
 const RECIPE_ERRORS = ['refused', 'script_failed', 'no_recipe', 'no_function']
+const CHANGES_NODES = new Set(['create', 'delete', 'delete_tree', 'multi'])
 const DURATIONS = new Set(['delay', 'healthTimeout', 'lease', 'maxHold'])
 
 function checkArguments (args) {
@@ -55,20 +56,27 @@ function read (core, method, args, allOptions) {
   return core.run(request, { timeout, signal })
 }
 
-function createWrite (core, method, args, options, isOwn = false) {
+function createWrite (core, method, args, options, how) {
   checkArguments(args)
-  const guard = guardsOf(core, options, isOwn)
+  const { guard, fence, holding: held, isBare } = guardsOf(core, options, how)
   const request = new Write(method, encodeWrite(method, args, guard || 'guard' in options ? { ...options, guard } : options))
   request.args = args
   request.prefix = core.prefix
-  request.isBare = !guard && !isOwn && !('guard' in options)
+  request.isBare = isBare
+  request.holding = held
+  if (fence) {
+    request.fence = fence
+    // Only the response to a release shows whether its grant was lost before.
+    const releases = fence.map(grant => grant[holding].ending).filter(Boolean)
+    if (releases.length > 0) request.awaited = Promise.all(releases)
+  }
   return request
 }
 
 /** Deletes an ephemeral node unless it was replaced. Returns false if it was gone. This is never abandoned. */
 async function deleteOwnNode (core, { path, token }) {
   const guard = { token, [reference]: () => ({ path }) }
-  const request = Object.assign(createWrite(core, 'delete', [path], { guard }, true), { insists: true, isCleanup: true })
+  const request = Object.assign(createWrite(core, 'delete', [path], { guard }, OWN), { insists: true, isCleanup: true })
   try {
     await core.run(request, NO_LIMITS)
     return true
@@ -82,14 +90,16 @@ async function deleteOwnNode (core, { path, token }) {
 function cleanUp (promise) { promise.catch(() => {}) }
 
 /** Sends a request of the session. Invalid arguments cause a synchronous error. */
-function write (core, method, args, allOptions, isOwn = false) {
+function write (core, method, args, allOptions, how = {}) {
   const { timeout, signal, ...options } = checkOptions(allOptions)
-  const request = createWrite(core, method, args, options, isOwn)
+  const request = createWrite(core, method, args, options, how)
   request.mayWait = method === 'call'
   if (method === 'create' && options.ephemeral) {
     request.undo = ({ path, stat }) => cleanUp(deleteOwnNode(core, { path, token: stat.czxid }))
   }
-  return core.run(request, { timeout, signal })
+  if (!CHANGES_NODES.has(method)) return core.run(request, { timeout, signal })
+  request.changes = method === 'multi' ? [args[0]].flat() : [[method, args[0], options]]
+  return core.run(request, { timeout, signal }, result => core.fence.applied(request.changes, result))
 }
 
 const isGrant = value => typeof value?.path === 'string' && ['number', 'bigint'].includes(typeof value.token)
@@ -126,7 +136,7 @@ function trackJoin (core, request, kind) {
  * Calls a recipe function, and returns its value. `back` names the function that gets a late result, and
  * `convert` processes the value before any later message is handled.
  * @param {{ back?: string, kind?: typeof DECLARED, convert?: (value: any) => any, late?: () => void, isCleanup?: boolean,
- *   isOwn?: boolean, isRelease?: boolean, neverWaits?: boolean }} how
+ *   isOwn?: boolean, isAcquisition?: boolean, converted?: any, isRelease?: boolean, neverWaits?: boolean }} how
  */
 async function call (core, name, args, allOptions, how = {}) {
   if (typeof name !== 'string') throw createError('bad_params', 'the name of the recipe function must be a string')
@@ -135,7 +145,7 @@ async function call (core, name, args, allOptions, how = {}) {
   const { wait, timeout, signal, ...options } = checkOptions(allOptions)
   const waitMs = duration('wait', wait ?? (options.timeout_ms || undefined))
   const timeoutMs = duration('timeout', timeout)
-  const request = createWrite(core, 'call', [name, args], options, isOwn)
+  const request = createWrite(core, 'call', [name, args], options, isOwn ? OWN : how)
   request.waitUntil = now() + Math.min(waitMs, timeoutMs)
   request.insists = how.isRelease || known.isRelease
   request.hasFallback = Boolean(how.isRelease)

@@ -104,6 +104,13 @@ class Write extends Request {
   hasFallback = false
   /** Whether the application has given neither a guard nor the opt-out. */
   isBare = false
+  /** The grants whose loss fails the write, and those that the caller keeps while it waits. See fence.js. */
+  fence = undefined
+  holding = undefined
+  /** @type {Promise<unknown> | undefined} Holds back this write and all later ones. */
+  awaited = undefined
+  /** Its operations, if they can create or delete a node. */
+  changes = undefined
   /** The node of a shared grant. */
   member = undefined
   /** @type {(() => void) | undefined} Is called when no further response will arrive. */

@@ -9,6 +9,7 @@ const asyncDispose = Symbol.asyncDispose ?? /** @type {any} */ (Symbol.for('Symb
 /** Keys of methods that only this package uses. */
 const exchange = Symbol('exchange')
 const getCore = Symbol('getCore')
+const guardedBy = Symbol('guardedBy')
 const holding = Symbol('holding')
 const interrupt = Symbol('interrupt')
 const keepLeased = Symbol('keepLeased')
@@ -19,5 +20,6 @@ const setDeadline = Symbol('setDeadline')
 const surrender = Symbol('surrender')
 
 module.exports = {
-  asyncDispose, dispose, exchange, getCore, holding, interrupt, keepLeased, limitHold, reference, runBlock, setDeadline, surrender
+  asyncDispose, dispose, exchange, getCore, guardedBy, holding, interrupt, keepLeased, limitHold, reference, runBlock,
+  setDeadline, surrender
 }

@@ -1,10 +1,10 @@
-/** A call fails with `deadlock` only if its block awaits it and nothing else. */
+/** A call fails with `deadlock` if it waits in a cycle of blocks that has no known time limit. */
 'use strict'
 
 const assert = require('node:assert/strict')
 const { test } = require('node:test')
 const { setTimeout: sleep } = require('node:timers/promises')
-const { DeadlockError } = require('tidelock')
+const { DeadlockError, UNGUARDED } = require('tidelock')
 const { setUp } = require('./support')
 
 const PAST_DETECTION_MS = 2000
@@ -16,7 +16,7 @@ test('a block that awaits its own lock fails', async t => {
   const blocks = [
     path => client.withLock(path, nothing),
     async path => client.withLock(path, nothing),
-    async path => { await client.lock(path) },
+    path => Promise.race([client.lock(path, { signal: new AbortController().signal }), new Promise(nothing)]),
     async path => {
       await client.withLock(`${path}-earlier`, () => client.create(`${path}-data`))
       await sleep(1)
@@ -27,26 +27,14 @@ test('a block that awaits its own lock fails', async t => {
     assert.rejects(client.withLock(`/own-${i}`, () => block(`/own-${i}`)), DeadlockError)))
 })
 
-test('a block that can end without the lock is not failed', async t => {
+test('the opt-out and a time limit exempt a wait', async t => {
   const { client } = await setUp(t)
-  const [outcomes, timer] = [[], sleep(PAST_DETECTION_MS)]
-  const helper = async path => { await client.withLock(path, nothing) }
-  const tracked = promise => outcomes[outcomes.push(promise) - 1]
-  const blocks = [
-    async path => {
-      tracked(helper(path))
-      await timer
-    },
-    async path => { await Promise.race([tracked(helper(path)), timer]) },
-    path => Promise.race([tracked(client.withLock(path, nothing)), sleep(PAST_DETECTION_MS)]),
-    path => Promise.any([tracked(helper(path)), timer]),
-    path => new Promise(resolve => {
-      tracked(helper(path)).then(resolve)
-      timer.then(resolve)
-    })
-  ]
-  await Promise.all(blocks.map((block, i) => client.withLock(`/ends-${i}`, () => block(`/ends-${i}`))))
-  await Promise.all(outcomes)
+  const waits = []
+  await Promise.all([{ guard: UNGUARDED }, { wait: 60000 }].map((options, i) => client.withLock(`/ends-${i}`, () => {
+    waits.push(client.withLock(`/ends-${i}`, nothing, options))
+    return sleep(PAST_DETECTION_MS)
+  })))
+  await Promise.all(waits)
 })
 
 test('an acquisition in a block keeps its place among the calls', async t => {

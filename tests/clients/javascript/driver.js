@@ -94,7 +94,8 @@ const streams = new Map()
 const running = new Map()
 let mirror
 const given = value => value ?? undefined
-const guarded = key => key ? { guard: key === 'unguarded' ? UNGUARDED : grants.get(key) ?? null } : {}
+const view = key => key?.startsWith('view:') ? grants.get(key.slice('view:'.length)).guarded : client
+const guarded = key => key && view(key) === client ? { guard: key === 'unguarded' ? UNGUARDED : grants.get(key) ?? null } : {}
 
 function openStream (key) {
   const stream = new Stream()
@@ -178,7 +179,7 @@ const commands = {
   create: (limits, path, data, options) => client.create(path, data, { ...options, ...limits }),
   get: (limits, path) => client.get(path, limits).then(node => [node.data, node.version]),
   set: (limits, path, data, version, guard) =>
-    client.set(path, data, { ...limits, version: given(version), ...guarded(guard) }),
+    view(guard).set(path, data, { ...limits, version: given(version), ...guarded(guard) }),
   delete: (limits, path) => client.delete(path, limits),
   children: (limits, path) => client.children(path, limits),
   mirror (_, path, maxStaleness, maxBytes, linearizable) {
@@ -194,7 +195,7 @@ const commands = {
     return [Math.min(...sizes), Math.max(...sizes)]
   },
   mirror_stats: () => ['localReads', 'serverReads', 'bytes', 'problem'].map(name => mirror.stats[name]),
-  call: (limits, name, args, guard) => client.call(name, args, { ...limits, ...guarded(guard) }),
+  call: (limits, name, args, guard) => view(guard).call(name, args, { ...limits, ...guarded(guard) }),
   unencodable: () => client.call('echo.back', { callback () {} }),
 
   lock: async (limits, path, wait) => keep(path, await client.lock(path, { ...limits, wait: given(wait) })),

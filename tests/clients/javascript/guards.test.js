@@ -2,8 +2,7 @@
 'use strict'
 
 const assert = require('node:assert/strict')
-const { AsyncResource } = require('node:async_hooks')
-const { EventEmitter, once } = require('node:events')
+const { execFileSync } = require('node:child_process')
 const { after, before, test } = require('node:test')
 const { setTimeout: sleep } = require('node:timers/promises')
 const { UNGUARDED } = require('tidelock')
@@ -21,7 +20,7 @@ before(async () => {
 })
 after(() => server.stop())
 
-const lose = grant => Promise.all([other.delete(grant.path), aborted(grant.signal)])
+const lose = grant => Promise.all([other.delete(grant.path, { guard: UNGUARDED }), aborted(grant.signal)])
 
 test('every kind of write fails in a lost block', async () => {
   await client.create('/every')
@@ -30,12 +29,11 @@ test('every kind of write fails in a lost block', async () => {
     for (const write of [
       () => client.create('/every/a'), () => client.delete('/every'), () => client.write('multi', [[['set', '/every', '']]]),
       () => client.config('/every').put(''), () => client.counter('/every').add(), () => client.queue('/every').add(''),
-      () => client.queue('/every').take({ try: true }), () => client.lock('/every')
+      () => client.queue('/every').take({ try: true }), () => client.lock('/every'), () => other.set('/every', '')
     ]) await assert.rejects(write, FENCED)
-    await other.set('/every', 'by another client')
     await client.set('/every', 'cleanup', { guard: UNGUARDED })
   }), { code: 'lock_lost' })
-  assert.equal(await client.set('/every', 'after the block'), 3)
+  assert.equal(await client.set('/every', 'after the block'), 2)
 })
 
 test('a false guard is an error', async () => {
@@ -53,26 +51,34 @@ test('a timer of a lost block still fails after all other blocks have long ended
   await assert.rejects(late, FENCED)
 })
 
-test('the other branches of a failed Promise.all cannot write, and the caller can', async () => {
-  const events = new EventEmitter()
-  const sibling = () => once(events, 'ended').then(() => client.create('/sibling'))
+test('a failed block disables none of its tasks', async () => {
   let late
-  const work = () => Promise.all([late = sibling(), Promise.reject(new RangeError())])
+  const work = lock => {
+    late = aborted(lock.signal).then(() => client.create('/sibling')) // it starts during the release
+    throw new RangeError()
+  }
   await assert.rejects(client.mutex('/sibling-lock').runExclusive(work), RangeError)
-  events.emit('ended')
-  await assert.rejects(late, { ...FENCED, message: /block that has failed/ })
-  await client.create('/sibling')
+  await late
 })
 
-test('a bound callback has the guards of the code that bound it, wherever it runs', async () => {
-  const outside = AsyncResource.bind(() => client.create('/bound-outside'))
-  let inside
-  await assert.rejects(client.withLock('/bound-lock', async lock => {
-    inside = AsyncResource.bind(() => client.create('/bound'))
-    await lose(lock)
-    await outside()
+test('a task is fenced if only the release shows the loss', async () => {
+  let late
+  await assert.rejects(client.withLock('/unnoticed-lock', lock => {
+    execFileSync('tidelock', ['--servers', server.servers, 'delete', lock.path]) // no notification is read meanwhile
+    late = aborted(lock.signal).then(() => Promise.allSettled([client, other].map(each => each.create('/unnoticed'))))
   }), { code: 'lock_lost' })
-  await assert.rejects(inside, FENCED)
+  assert.deepEqual((await late).map(outcome => outcome.reason?.code), ['guard_failed', 'guard_failed'])
+})
+
+test('a guarded view guards recipes and acquisitions', async () => {
+  const lock = await client.lock('/view-lock')
+  const counter = lock.guarded.counter('/view')
+  assert.equal(await lock.guarded.withLock('/view-inner', inner => inner.client === client && counter.add()), 1)
+  await other.delete(lock.path)
+  for (const call of [() => counter.add(), () => counter.add(1, { guard: UNGUARDED }), () => lock.guarded.lock('/view-inner')]) {
+    await assert.rejects(call, FENCED)
+  }
+  await lock.release()
 })
 
 test('an upgrade guards in place of its read lock', async () => {
@@ -81,6 +87,7 @@ test('an upgrade guards in place of its read lock', async () => {
     await client.create('/upgrade')
     await other.delete(writer.path)
     await assert.rejects(client.set('/upgrade', ''), FENCED)
+    await writer.release()
   })
 })
 
@@ -98,7 +105,7 @@ test('listeners and registrations run outside the block in which they were cause
   let cleanup, registration
   await assert.rejects(own.withLock('/listener-lock', async lock => {
     registration = own.registry('/listeners').register('a')
-    lock.signal.addEventListener('abort', () => { cleanup = own.create('/listener') })
+    lock.signal.addEventListener('abort', () => { cleanup = lock.release().then(() => own.create('/listener')) })
     for (const until = Date.now() + 300; Date.now() < until;) ; // the block itself notices the loss
     assert.equal(lock.held, false)
   }, { maxHold: 250 }), { code: 'lock_lost' })

@@ -139,6 +139,7 @@ test('followers of an election and a registry need no session', async () => {
   const replaced = await client.registry('/service').join('web', { data: 'old' })
   await other.registry('/service').join('web', { data: 'new', takeOver: true })
   await assert.rejects(replaced.update({ data: 'stale' }), { code: 'guard_failed' })
+  await replaced.release()
   assert.equal((await nextOf(members))[0].data, 'new')
   const ends = [leaders.next(), members.next()]
   stop.abort()

@@ -29,7 +29,28 @@ test('writes fail after an expiry until the application opens a session', async 
   await assert.rejects(client.create('/a'), { code: 'session_expired', maybeDone: false })
   await client.openSession()
   await assert.rejects(client.create('/a', '', { guard: lock }), { code: 'guard_failed' })
+  await lock.release()
   await client.create('/a')
+})
+
+test('openSession acknowledges the ephemeral nodes of an expired session', async t => {
+  const { server, client } = await setUp(t)
+  await client.write('multi', [[['create', '/owner', '', { ephemeral: true }]]])
+  await server.expireSession(client)
+  await assert.rejects(client.create('/a'), { code: 'session_expired', message: /\/owner/ })
+  await client.openSession()
+  await client.create('/a')
+})
+
+test('a lazy client starts during an outage', async t => {
+  const { server } = await setUp(t)
+  server.pause()
+  const client = await server.connect({ lazy: true })
+  assert.equal(client.status().state, 'connecting')
+  await assert.rejects(client.create('/early', '', { timeout: 20 }), { code: 'timeout' })
+  const written = client.withLock('/lock', () => client.create('/lazy'))
+  server.resume()
+  await written
 })
 
 test('a write is encoded when it is called, and a timeout shows whether it was sent', async t => {

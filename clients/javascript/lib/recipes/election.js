@@ -2,7 +2,7 @@
 'use strict'
 
 const { Grant, acquire } = require('../grant')
-const { outsideBlocks } = require('../guards')
+const { UNGUARDED } = require('../guards')
 const { Loop } = require('../loop')
 const { OWN, call, checkOptions, query, splitOptions } = require('../operations')
 const { getCore, interrupt, reference, runBlock } = require('../symbols')
@@ -25,8 +25,8 @@ async function winTerm (client, loop, value, signal) {
   while (true) {
     try {
       loop.wait()
-      await client.openSession({ signal, timeout: Infinity })
-      return await lead(client, loop.status.path, value, { signal })
+      await client[getCore]().openSession({ signal, timeout: Infinity })
+      return await lead(client, loop.status.path, value, { signal, guard: UNGUARDED })
     } catch (error) {
       if (signal?.aborted || !(loop.survives(error) || error.code === 'no_node')) throw error
       await loop.backOff('election.campaign', error, signal)
@@ -58,7 +58,7 @@ async function whileLeading (client, path, value, work, options) {
     while (!signal?.aborted && !core.isClosed) {
       let term
       try {
-        term = await outsideBlocks(() => winTerm(client, loop, value, signal))
+        term = await winTerm(client, loop, value, signal)
         loop.activate()
         return await serveTerm(term, work, signal)
       } catch (error) {

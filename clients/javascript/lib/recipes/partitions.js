@@ -11,6 +11,7 @@
 
 const { createError } = require('../errors')
 const { Grant, acquire, checkWork, describeFailure } = require('../grant')
+const { UNGUARDED, enclosingGrants } = require('../guards')
 const { Loop, PAUSE_MS_MIN } = require('../loop')
 const { OWN, call, checkOptions } = require('../operations')
 const { getCore, holding, interrupt, runBlock } = require('../symbols')
@@ -66,18 +67,24 @@ class PartitionsLoop {
     this.#stop.abort(error)
   }
 
+  /** The loss of an enclosing grant ends the loop, but its waits are not those of the enclosing blocks. */
+  #acquire (name, args, signal, Class = Grant) {
+    enclosingGrants(this.#core, true)
+    return acquire(this.#client, name, args, { signal, guard: UNGUARDED }, { Class })
+  }
+
   async #serveMembership () {
     const { signal } = this.#stop
     let member
     try {
       this.#loop.wait()
       await this.#core.openSession({ signal, timeout: Infinity })
-      member = await acquire(this.#client, 'partitions.join', { path: this.#path, count: this.#count }, { signal })
+      member = await this.#acquire('partitions.join', { path: this.#path, count: this.#count }, signal)
     } catch (error) {
       if (signal.aborted || !(this.#loop.survives(error) || error.code === 'no_node')) throw error
       return this.#loop.backOff('partitions.join', error, signal)
     }
-    member[holding].isScoped = true
+    this.#core.fence.grants.delete(member[holding]) // no code of the application runs under it
     try {
       await this.#follow(member)
     } finally {
@@ -129,7 +136,7 @@ class PartitionsLoop {
     while (isWanted()) {
       let partition
       try {
-        partition = await acquire(this.#client, 'partitions.acquire', args, { signal }, { Class: Partition })
+        partition = await this.#acquire('partitions.acquire', args, signal, Partition)
       } catch (error) {
         if (!isWanted()) return
         if (error.reason === 'not_assigned') { // #follow is about to stop this slot

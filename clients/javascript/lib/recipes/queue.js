@@ -84,7 +84,7 @@ class Claim extends Grant {
       return retried.returned && retried
     })
     if (result) return result.dead
-    this.client[getCore]().holdings.unreleased.delete(this[holding]) // the caller has finished with the claim
+    this.client[getCore]().fence.grants.delete(this[holding]) // the caller has finished with the claim
     throw this.#endedError()
   }
 

@@ -108,9 +108,9 @@ class Registration {
     while (this.#isOpen) {
       try {
         const values = this.#values
-        await this.#client.openSession({ signal, timeout: Infinity })
+        await this.#client[getCore]().openSession({ signal, timeout: Infinity })
         this.#membership = await this.#join({ ...values, takeOver }) // `close` waits for it, and then leaves
-        this.#membership[holding].isScoped = true
+        this.#client[getCore]().fence.grants.delete(this.#membership[holding]) // no code runs under it
         takeOver = undefined
         await this.#serve(this.#membership, values)
       } catch (error) {

@@ -3,7 +3,7 @@
 
 const { createError } = require('../errors')
 const { checkWork, describeFailure } = require('../grant')
-const { enclosingGrants, failBlock } = require('../guards')
+const { UNGUARDED, enclosingGrants } = require('../guards')
 const { Loop } = require('../loop')
 const { checkOptions } = require('../operations')
 const { keepLeased } = require('../symbols')
@@ -75,7 +75,8 @@ class Worker {
     try {
       if (this.#running === 0) this.#loop.wait()
       await this.#core.openSession({ signal, timeout: Infinity })
-      return await this.#queue.claim({ lease: this.#lease, signal })
+      enclosingGrants(this.#core, true)
+      return await this.#queue.claim({ lease: this.#lease, signal, guard: UNGUARDED })
     } catch (error) {
       if (signal.aborted || !(this.#loop.survives(error) || error.code === 'no_node')) throw error
       await this.#loop.backOff('queue.claim', error, signal)
@@ -86,7 +87,7 @@ class Worker {
   /** After the loss of an enclosing grant, every handler would fail. The next claim reports that loss. */
   #mayStart () {
     try {
-      enclosingGrants(this.#core)
+      enclosingGrants(this.#core, true)
     } catch {
       return false
     }
@@ -108,7 +109,6 @@ class Worker {
     try {
       await handler(claim)
     } catch (error) {
-      failBlock()
       if (claim.held) await this.#retry(claim, describeFailure(error)).catch(() => Promise.reject(error))
       return
     }
