@@ -2,6 +2,7 @@
 /// <reference lib="esnext.disposable" />
 
 import { EventEmitter } from 'node:events'
+import { ServerResponse } from 'node:http'
 
 /** Bytes to store. A string is stored as UTF-8. */
 export type Data = string | Uint8Array | ArrayBuffer | DataView
@@ -131,6 +132,11 @@ export interface LockOptions extends ReadWriteOptions {
   delay?: number | undefined
   /** Milliseconds after which the lock is lost. Its signal is aborted before another client can get it. */
   maxHold?: number | undefined
+}
+
+export interface RequestLockOptions extends Pick<LockOptions, 'wait' | 'delay' | 'maxHold'> {
+  /** Milliseconds that a handler has to end its response after the web client has disconnected. Default: 30000. */
+  grace?: number | undefined
 }
 
 export interface ItemOptions extends WriteOptions {
@@ -305,6 +311,12 @@ export class Client extends EventEmitter {
   /** Acquires a lock and passes it to {@link Grant.use}. The limits apply only to the acquisition. */
   withLock<T> (path: string, work: (lock: Grant) => T | PromiseLike<T>, options?: Waiting<LockOptions>): Promise<T>
   withLock<T> (path: string, work: (lock: Grant) => T | PromiseLike<T>, options: LockOptions): Promise<T | null>
+  /**
+   * Returns a middleware for Express that holds a lock, `response.locals.lock`, until the handler has ended the response.
+   * `{name}` in the path is a parameter of the route. If the lock is unavailable, the request fails with status 503.
+   */
+  lockRequest<Request = any> (path: string | ((request: Request) => string), options?: RequestLockOptions):
+    (request: Request, response: ServerResponse, next: (error?: any) => void) => Promise<void>
   /** Waits for shared access to a read-write lock. */
   readLock (path: string, options?: Waiting<ReadWriteOptions>): Promise<ReadLock>
   readLock (path: string, options: ReadWriteOptions): Promise<ReadLock | null>

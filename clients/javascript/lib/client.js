@@ -9,6 +9,7 @@ const { putRecipes } = require('./deployment')
 const { createError } = require('./errors')
 const { acquireAny, checkWork } = require('./grant')
 const { listChildren } = require('./listing')
+const { lockRequest } = require('./middleware')
 const { Mirror } = require('./mirror')
 const { OWN, call, checkOptions, query, read, withPrefix, write } = require('./operations')
 const { Config } = require('./recipes/config')
@@ -108,6 +109,7 @@ class Client extends EventEmitter {
   readLock (path, options) { return locks.readLock(this, path, options) }
   writeLock (path, options) { return locks.writeLock(this, path, options) }
   semaphore (path, options) { return locks.semaphore(this, path, options) }
+  lockRequest (path, options) { return lockRequest(this, path, options) }
   lead (path, value, options) { return lead(this, path, value, options) }
   acquire (name, args, options) { return acquireAny(this, name, args, options) }
 

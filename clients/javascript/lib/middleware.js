@@ -1,0 +1,71 @@
+/** Locks a whole web request, as a middleware for Express and Connect. */
+'use strict'
+
+const { TidelockError, createError } = require('./errors')
+const { checkOptions } = require('./operations')
+const { interrupt, runBlock } = require('./symbols')
+const { after, duration } = require('./time')
+
+const GRACE_MS = 30000
+const UNAVAILABLE = ['busy', 'closed', 'disk_full', 'no_quorum', 'resting', 'session_expired', 'timeout', 'unreachable']
+
+/** Replaces each `{name}` with a parameter of the route, which becomes part of one path component. */
+const fill = (template, { params }) => template.replace(/{(\w+)}/g, (_, name) => {
+  if (params?.[name] === undefined) throw createError('bad_params', `the route has no parameter ${name} for ${template}`)
+  return encodeURIComponent(params[name]).replace(/^\./, '%2E')
+})
+
+/**
+ * Resolves when the handler has ended the response. A disconnect does not stop a handler, so the lock is then kept
+ * until it does. A pipe never ends a closed response, and other handlers get `grace` milliseconds.
+ */
+function responded (response, lock, grace) {
+  let cancel = () => {}
+  return new Promise(resolve => {
+    const { end } = response
+    let isPiped = false
+    const takeAway = () => resolve(lock[interrupt](createError('cancelled', 'the web client has disconnected')))
+    response.end = function (...args) {
+      resolve()
+      return end.apply(this, args)
+    }
+    response.once('pipe', () => {
+      isPiped = true
+      if (response.destroyed) takeAway()
+    })
+    response.once('close', () => {
+      if (!response.writableEnded) cancel = after(isPiped ? 0 : grace, takeAway)
+    })
+  }).finally(() => cancel())
+}
+
+function lockRequest (client, path, allOptions) {
+  const { grace, ...options } = checkOptions(allOptions)
+  const graceMs = duration('grace', grace ?? GRACE_MS)
+  if (!['string', 'function'].includes(typeof path)) throw createError('bad_params', 'the path must be a string or a function')
+
+  return async (request, response, next) => {
+    const waiting = new AbortController()
+    let lock
+    try {
+      response.once('close', () => waiting.abort())
+      const mutex = client.mutex(typeof path === 'string' ? fill(path, request) : path(request), options)
+      lock = await mutex.acquire({ signal: waiting.signal, try: false })
+      if (response.destroyed) return await lock.release()
+    } catch (error) {
+      const isUnavailable = error instanceof TidelockError && UNAVAILABLE.includes(error.code)
+      if (!waiting.signal.aborted) next(isUnavailable ? Object.assign(error, { status: 503 }) : error)
+      return
+    }
+    let hasStarted = false
+    await lock[runBlock](() => {
+      const ended = responded(response, lock, graceMs)
+      hasStarted = true
+      Object.assign(response.locals ??= {}, { lock })
+      next()
+      return ended
+    }).catch(error => hasStarted || next(Object.assign(error, { status: 503 }))) // a later loss fails the handler's writes
+  }
+}
+
+module.exports = { lockRequest }
