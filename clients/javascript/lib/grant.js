@@ -315,7 +315,8 @@ class Grant {
 /**
  * Calls a function that returns a grant. Every grant is acquired here. Returns null if a `try` has failed.
  * `late` is called before a result that arrives too late is given back, and the call replaces the grant `converted`.
- * @param {{ Class?: typeof Grant, release?: string, late?: () => void, converted?: Grant }} how
+ * With `isWrite`, the call is guarded like a write.
+ * @param {{ Class?: typeof Grant, release?: string, late?: () => void, converted?: Grant, isWrite?: boolean }} how
  * @returns {Promise<any>}
  */
 async function acquire (client, name, args, options, how = {}) {
@@ -331,7 +332,7 @@ async function acquire (client, name, args, options, how = {}) {
     if (origin) granted[holding].origin = origin.next()
     return granted
   }
-  const outcome = call(core, name, args, options, { kind, convert, late, converted, isAcquisition: true })
+  const outcome = call(core, name, args, options, { kind, convert, late, converted, isAcquisition: !how.isWrite })
   if (origin) outcome.then(granted => origin.waited(granted ? 'acquired' : 'taken'), error => origin.waited(nameOf(error)))
   const grant = await outcome
   if (!grant) return null

@@ -3,11 +3,11 @@
 
 const { TidelockError, createError } = require('./errors')
 const { checkOptions } = require('./operations')
-const { interrupt, runBlock } = require('./symbols')
+const { interrupt } = require('./symbols')
 const { after, duration } = require('./time')
 
 const GRACE_MS = 30000
-const UNAVAILABLE = ['busy', 'closed', 'disk_full', 'no_quorum', 'resting', 'session_expired', 'timeout', 'unreachable']
+const UNAVAILABLE = ['busy', 'closed', 'disk_full', 'lock_lost', 'no_quorum', 'resting', 'session_expired', 'timeout', 'unreachable']
 
 /** Replaces each `{name}` with a parameter of the route, which becomes part of one path component. */
 const fill = (template, { params }) => template.replace(/{(\w+)}/g, (_, name) => {
@@ -33,9 +33,11 @@ function responded (response, lock, grace) {
       isPiped = true
       if (response.destroyed) takeAway()
     })
-    response.once('close', () => {
+    const closed = () => {
       if (!response.writableEnded) cancel = after(isPiped ? 0 : grace, takeAway)
-    })
+    }
+    if (response.destroyed) closed()
+    else response.once('close', closed)
   }).finally(() => cancel())
 }
 
@@ -45,26 +47,21 @@ function lockRequest (client, path, allOptions) {
   if (!['string', 'function'].includes(typeof path)) throw createError('bad_params', 'the path must be a string or a function')
 
   return async (request, response, next) => {
-    const waiting = new AbortController()
-    let lock
-    try {
-      response.once('close', () => waiting.abort())
-      const mutex = client.mutex(typeof path === 'string' ? fill(path, request) : path(request), options)
-      lock = await mutex.acquire({ signal: waiting.signal, try: false })
-      if (response.destroyed) return await lock.release()
-    } catch (error) {
-      const isUnavailable = error instanceof TidelockError && UNAVAILABLE.includes(error.code)
-      if (!waiting.signal.aborted) next(isUnavailable ? Object.assign(error, { status: 503 }) : error)
-      return
-    }
     let hasStarted = false
-    await lock[runBlock](() => {
+    const serve = lock => {
       const ended = responded(response, lock, graceMs)
       hasStarted = true
       Object.assign(response.locals ??= {}, { lock })
       next()
       return ended
-    }).catch(error => hasStarted || next(Object.assign(error, { status: 503 }))) // a later loss fails the handler's writes
+    }
+    try {
+      const name = typeof path === 'string' ? fill(path, request) : path(request)
+      await client.mutex(name, options).runExclusive(serve, { try: false })
+    } catch (error) {
+      if (hasStarted) return // a loss has failed the handler's writes
+      next(error instanceof TidelockError && UNAVAILABLE.includes(error.code) ? Object.assign(error, { status: 503 }) : error)
+    }
   }
 }
 

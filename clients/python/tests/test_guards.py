@@ -187,7 +187,7 @@ def test_a_lost_term_cancels_every_call_except_an_unguarded_write(client, other,
         with term:  # it hides exceptions after the loss
             contextvars.Context().run(other.delete, term.path)
             with pytest.raises(tidelock.Cancelled):
-                other.queue(path + "-idle").take()
+                other.queue(path + "-idle").claim()
             client.create(path, **cleanup)
             client.start_write("set", path, "", **cleanup).result()
             client.commit([["set", path, ""]], release=lock, **cleanup)
@@ -227,6 +227,16 @@ async def test_a_loss_callback_runs_outside_the_block(client, server, other, pat
             finally:
                 lock.on_lost(clean_up)
     assert await written == path
+
+
+def test_take_is_a_write_that_a_lost_grant_fences(client, other, path):
+    other.queue(path).add("item")
+    lock = client.lock(path + "-lock")
+    lose(other, lock)
+    with pytest.raises(tidelock.GuardFailed):
+        client.queue(path).take()
+    lock.release()
+    assert client.queue(path).take() == b"item"
 
 
 def test_take_returns_an_item_that_arrives_after_the_loss(client, other, path, eventually):

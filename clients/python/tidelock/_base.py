@@ -364,11 +364,6 @@ class BaseClaim(BaseGrant):
             self._hold.failure = describe_failure(error)
 
     def _take(self) -> bytes:
-        """Removes the item in the background, unless an enclosing grant was lost in the wait."""
-        try:
-            _guards.enclosing(self.client)
-        except Error:
-            self._release_soon(unused=True)
-            raise
+        """Removes the item in the background."""
         self._release_soon("queue.done")
         return self.data

@@ -95,8 +95,6 @@ def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], gua
     if method == "call" and len(args) == 2 and isinstance(args[0], str):
         request.function, request.may_wait = args[0], True
         describe_call(request, args[0], args[1] if isinstance(args[1], dict) else {})
-        if request.kind:  # it may be held back, and a release may overtake it
-            request.guards = guard._replace(is_bare=False)
     elif method in ("create", "delete", "delete_tree"):
         request.changes = [(method, *args, options)]
     elif method == "multi" and args and isinstance(args[0], (list, tuple)):

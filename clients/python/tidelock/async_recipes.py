@@ -119,7 +119,8 @@ class AsyncQueue(_Recipe):
         The item is lost if the caller then crashes, so prefer `work`. The removal follows in the
         background. If the session ends first, the item is delivered again.
         """
-        return (await self.claim(wait))._take()
+        claim = ops.acquire("queue.claim", {"path": self._full_path}, wait, guard=self._guard())
+        return AsyncClaim(self.client, await self.client._run(claim))._take()
 
     async def work(self, handler: Callable[[AsyncClaim], Awaitable[object]], concurrency: int = 1,
                    *, lease: Optional[float] = None, retry_delay: float = 1) -> None:

@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict')
 const { execFileSync } = require('node:child_process')
+const { createServer, get } = require('node:http')
 const { after, before, test } = require('node:test')
 const { setTimeout: sleep } = require('node:timers/promises')
 const { UNGUARDED } = require('tidelock')
@@ -79,6 +80,29 @@ test('a guarded view guards recipes and acquisitions', async () => {
     await assert.rejects(call, FENCED)
   }
   await lock.release()
+})
+
+test('take is a write that a lost grant fences', async () => {
+  await other.queue('/taken').add('item')
+  const lock = await client.lock('/taken-lock')
+  await lose(lock)
+  await assert.rejects(client.queue('/taken').take(), FENCED)
+  await lock.release()
+  assert.equal(String(await client.queue('/taken').take()), 'item')
+})
+
+test('a web handler that does not respond after a disconnect loses its lock, and cannot write', async t => {
+  const middleware = client.lockRequest(request => request.url, { grace: 10 })
+  const outcome = new Promise(resolve => {
+    const web = createServer((request, response) => middleware(request, response, async () => {
+      request.socket.destroy()
+      await aborted(response.locals.lock.signal)
+      await other.lock('/silent', { guard: UNGUARDED }).then(lock => lock.release())
+      resolve(client.create('/silent-data'))
+    })).listen(0, '127.0.0.1', () => get(`http://127.0.0.1:${web.address().port}/silent`).on('error', () => {}))
+    t.after(() => web.close())
+  })
+  await assert.rejects(outcome, { ...FENCED, message: /handed over/ })
 })
 
 test('an upgrade guards in place of its read lock', async () => {

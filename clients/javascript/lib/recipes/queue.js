@@ -3,7 +3,6 @@
 
 const { createError } = require('../errors')
 const { Grant, acquire, checkLimits, lostError } = require('../grant')
-const { UNGUARDED, enclosingGrants } = require('../guards')
 const { queryPages } = require('../listing')
 const { OWN, call, checkData, query, splitOptions } = require('../operations')
 const { exchange, getCore, holding, keepLeased, reference, setDeadline, surrender } = require('../symbols')
@@ -132,10 +131,12 @@ class Queue {
     return (await call(this.#client[getCore](), 'queue.remove', { path: this.#fullPath, id }, options)).removed
   }
 
-  async claim (allOptions) {
+  claim (options) { return this.#claim(options, false) }
+
+  async #claim (allOptions, isWrite) {
     const [args, options] = splitOptions({ path: this.#fullPath }, allOptions, ['try', 'lease'])
     const sent = now()
-    const claim = await acquire(this.#client, 'queue.claim', args, options, { Class: Claim })
+    const claim = await acquire(this.#client, 'queue.claim', args, options, { Class: Claim, isWrite })
     const lease = Number(args.lease)
     if (claim && lease) claim[startLease](lease, now() - sent > lease / LEASE_WAIT_SHARE ? now() : sent)
     return claim
@@ -145,17 +146,11 @@ class Queue {
   async take (options) {
     const remaining = shareTimeout(options)
     while (true) {
-      const claim = await this.claim(remaining())
+      const claim = await this.#claim(remaining(), true)
       if (!claim) return null
       if (!claim.held) {
         claim.release().catch(() => {})
         continue
-      }
-      try {
-        if (options?.guard !== UNGUARDED) enclosingGrants(this.#client[getCore]())
-      } catch (error) { // an enclosing grant was lost during the wait
-        claim.giveBack({ unused: true }).catch(() => {})
-        throw error
       }
       // If the outcome is unknown, returning the item risks a duplicate, but failing would risk losing it.
       await claim.done({ timeout: remaining()?.timeout, signal: options?.signal }).catch(() => {})
