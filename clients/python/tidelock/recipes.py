@@ -102,15 +102,15 @@ class Queue(_Recipe):
 
         With a `lease`, the claim is lost after that many seconds unless it is extended.
         """
-        hold = self.client._acquire(
-            ops.acquire("queue.claim", ops.claim_args(self._full_path, lease), wait))
+        args = ops.claim_args(self._full_path, lease)
+        hold = self.client._run(self.client._waiting("queue.claim", args, wait))
         return Claim(self.client, hold)
 
     def try_claim(self, *, lease: Optional[float] = None,
                   timeout: Optional[float] = None) -> Optional[Claim]:
         """Like `claim`, but returns None if the queue is empty."""
         args = ops.claim_args(self._full_path, lease)
-        hold = self.client._acquire(ops.try_acquire("queue.claim", args, timeout))
+        hold = self.client._run(self.client._trying("queue.claim", args, timeout))
         return Claim(self.client, hold) if hold else None
 
     def take(self, wait: Optional[float] = None) -> bytes:
@@ -119,7 +119,8 @@ class Queue(_Recipe):
         The item is lost if the caller then crashes, so prefer `work`. The removal follows in the
         background. If the session ends first, the item is delivered again.
         """
-        return self.claim(wait)._take()
+        claim = ops.acquire("queue.claim", {"path": self._full_path}, wait, guard=self._guard())
+        return Claim(self.client, self.client._run(claim))._take()
 
     def work(self, handler: Callable[[Claim], object], concurrency: int = 1, *,
              lease: Optional[float] = None, retry_delay: float = 1) -> None:
@@ -174,7 +175,7 @@ class Registry(_Recipe):
         seconds pass without a heartbeat.
         """
         args = ops.join_args(self._full_path, id, data, state, take_over, health_timeout)
-        hold = self.client._acquire(ops.join(args, timeout))
+        hold = self.client._run(ops.join(args, timeout, guard=self.client._holding()))
         return Membership(self.client, hold, self._full_path, id)
 
     def register(self, id: str, data: str = "", *, state: MemberState = "up",
