@@ -46,7 +46,7 @@ func (c *Client) Do(ctx context.Context, function string, args Map, task func(co
 // acquire calls a function that returns a grant. It returns no grant if the function returns nil.
 // If the grant was deleted before the caller could get it, acquire fails with ErrLockLost.
 func (c *Client) acquire(ctx context.Context, kind grantKind, function string, args Map, with []Option) (*Grant, error) {
-	options, _ := c.checkedOptions(ctx, with)
+	options := c.guardedOptions(ctx, with, waits)
 	if release, given := options[releaseKey].(string); given {
 		kind.release = ending{function: release}
 		delete(options, releaseKey)
@@ -157,7 +157,10 @@ func (s *Session) newGrant(r *request, value Map) (*Grant, error) {
 		Result: value, session: s, kind: kind, listed: append([]any(nil), asList(value["paths"])...),
 		confirmed: make(chan struct{}), unconfirmed: map[string]bool{},
 	}
-	g.own = scope{client: c, guard: g}
+	g.own = scope{client: c, chain: []*scope{&g.own}, guard: g}
+	if !kind.managed {
+		c.fencing[g] = struct{}{}
+	}
 	g.ctx, g.cancel = context.WithCancel(g.own.attach(context.Background(), g))
 	if g.paths = g.listed; g.paths == nil {
 		g.paths = []any{g.node}
@@ -206,7 +209,7 @@ func (c *Client) waitFor(ctx context.Context, kind grantKind, function string, a
 		with = append(with[:len(with):len(with)], func(options Map) { options[waitKey] = time.Until(until) })
 	}
 	for {
-		g, err := c.acquire(ctx, kind, function, args, c.whileBlocked(ctx, with))
+		g, err := c.acquire(ctx, kind, function, args, with)
 		if g == nil && err == nil {
 			return nil, newError("timeout", "the recipe function %s returned without acquiring a lock", function)
 		}

@@ -6,7 +6,8 @@ import (
 )
 
 func TestQueuedCallsAreAdmittedInOrderWithinTheLimit(t *testing.T) {
-	c := &Client{}
+	c := &Client{clientState: &clientState{}}
+	c.root = c
 	s := newSession(c)
 	const calls = 3 * waitingCallsMax
 	for i := 0; i < calls; i++ {

@@ -12,20 +12,18 @@ type scopedTask struct {
 	scope
 	grant     *Grant
 	cancel    context.CancelFunc
-	ownDone   <-chan struct{} // of the task's context; nil if the application can cancel that
 	goroutine string
 	outer     *scopedTask // the task under the same grant that this one is nested in
 	excused   bool        // Close no longer waits: the task has called it, or has taken too long
 	inLoop    bool        // the task of a leader loop, which any goroutine may stop by resigning
 	overtaken bool        // other code has released the grant
-	failed    bool        // it has returned an error or panicked, so its goroutines can no longer write
 }
 
 // contains reports whether the current call belongs to the task: by its context's scope, or by its
 // goroutine, which is expensive to identify.
-func (b *scopedTask) contains(caller *scope) bool {
-	for ; caller != nil; caller = caller.parent {
-		for inner := caller.task; inner != nil; inner = inner.outer {
+func (b *scopedTask) contains(caller []*scope) bool {
+	for _, s := range caller {
+		for inner := s.task; inner != nil; inner = inner.outer {
 			if inner == b {
 				return true
 			}
@@ -35,7 +33,7 @@ func (b *scopedTask) contains(caller *scope) bool {
 }
 
 // overtakeBlocks fails the running tasks that the caller, who releases the grant, is not part of.
-func (g *Grant) overtakeBlocks(caller *scope) {
+func (g *Grant) overtakeBlocks(caller []*scope) {
 	for _, b := range g.blocks {
 		b.overtaken = !b.inLoop && !b.contains(caller)
 	}
@@ -50,8 +48,8 @@ func goroutineName() string {
 
 // Do runs task and then releases the grant, even if task panics. The task's context is cancelled
 // when ctx is done, the grant ends or the client is closed. The client's writes that get this context,
-// or one derived from it, carry the grant's guard: see [Unguarded]. If task fails or panics, later writes
-// with such a context fail with [ErrGuardFailed], even if the context ignores the cancellation.
+// or one derived from it, carry the grant's guard: see [Unguarded]. After a loss, writes with such a
+// context keep failing with [ErrGuardFailed], through any client, even if the context ignores the cancellation.
 //
 // Do returns the task's error if the grant was held throughout. Otherwise its error matches
 // [ErrLockLost], the cause of the loss and the task's error. If the grant was already lost or
@@ -67,13 +65,10 @@ func (g *Grant) Do(ctx context.Context, task func(context.Context, *Grant) error
 
 func (g *Grant) do(ctx context.Context, task func(context.Context, *Grant) error, inLoop bool) (err error) {
 	b := &scopedTask{grant: g, goroutine: goroutineName(), inLoop: inLoop}
-	b.scope = scope{client: g.session.client, parent: scopeOf(ctx), task: b, guard: g}
+	b.scope = scope{client: g.session.client, chain: append(runningScopes(ctx), &b.scope), task: b, guard: g}
 	taskCtx, cancel := context.WithCancel(b.scope.attach(ctx, g))
 	defer cancel()
 	b.cancel = cancel
-	if !isCancellable(ctx) {
-		b.ownDone = taskCtx.Done()
-	}
 	switch entered, inUse := b.enter(); {
 	case inUse:
 		return newError("lock_lost", "%s is in use by the Do of another goroutine, and a grant serves only one: "+
@@ -83,23 +78,8 @@ func (g *Grant) do(ctx context.Context, task func(context.Context, *Grant) error
 		g.startRelease(g.kind.release)
 		return g.lost(cause)
 	}
-	returned := false
-	defer func() {
-		if err != nil || !returned {
-			b.fail()
-		}
-		err = b.leave(ctx, err)
-	}()
-	err = task(taskCtx, g)
-	returned = true
-	return err
-}
-
-// fail must precede the end of the grant, which would otherwise free the task's goroutines.
-func (b *scopedTask) fail() {
-	b.client.mu.Lock()
-	defer b.client.mu.Unlock()
-	b.failed = true
+	defer func() { err = b.leave(ctx, err) }()
+	return task(taskCtx, g)
 }
 
 func (b *scopedTask) enter() (entered, inUse bool) {
@@ -110,7 +90,7 @@ func (b *scopedTask) enter() (entered, inUse bool) {
 		return false, false
 	}
 	for _, running := range g.blocks {
-		if running.contains(b.parent) {
+		if running.contains(b.chain) {
 			b.outer = running
 		}
 	}
@@ -129,7 +109,7 @@ func (b *scopedTask) forget() {
 	if b.guard.held() {
 		b.guard = nil // a later loss does not concern this task
 	}
-	b.lifted = !b.overtaken
+	b.lifted, b.over = !b.overtaken, true
 	delete(g.session.client.blocks, b)
 }
 
@@ -147,7 +127,7 @@ func (b *scopedTask) leave(ctx context.Context, taskErr error) error {
 	g, c := b.grant, b.grant.session.client
 	c.mu.Lock()
 	if b.outer == nil {
-		g.releaseFor(&b.scope, g.kind.release)
+		g.releaseFor(b.chain, g.kind.release)
 	}
 	b.forget()
 	held, overtaken := g.held(), b.overtaken

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -49,9 +50,7 @@ type Options struct {
 	Session time.Duration
 
 	// ReopenSession opens a new session whenever the current session expires. Grants and ephemeral
-	// nodes are not restored. Connect sets it unless NoReopen or NoSession is set, and writes without a
-	// guard then fail with ErrSessionExpired until the lost grants that have no [Grant.Do] are released.
-	// If you set it yourself, those writes succeed at once.
+	// nodes are not restored. Connect sets it unless NoReopen or NoSession is set.
 	ReopenSession bool
 
 	// NoReopen makes writes fail with ErrSessionExpired after an expiry, until [Client.OpenSession].
@@ -84,6 +83,13 @@ type Options struct {
 type Client struct {
 	Options // the effective options; read-only
 
+	*clientState
+	view *Grant // set in the result of Grant.Guarded
+}
+
+// clientState is shared by a client and its views.
+type clientState struct {
+	root      *Client // the client that is no view
 	dialer    *dialer
 	lifetime  context.Context // done when the background goroutines must exit
 	stop      context.CancelFunc
@@ -92,7 +98,8 @@ type Client struct {
 	closeOnce sync.Once
 	spareGets sync.Pool // of *getRequest
 
-	awaitsReleases bool // the application has left the reopening of sessions at its default
+	outerLocks []any        // the entries of $TIDELOCK_GUARDS
+	founding   atomic.Int64 // the cluster's ID; 0 before the first handshake
 
 	// mu protects the fields below and all mutable state of the client's links, sessions, requests,
 	// grants and watches. It is never held during I/O or while application code runs.
@@ -100,7 +107,7 @@ type Client struct {
 	changed   broadcast // link, session or closed has changed
 	link      *link     // nil while disconnected
 	lastError error     // why the last connection failed
-	connected bool      // a handshake has succeeded at least once
+	connected bool      // a handshake has succeeded, or ConnectEventually has stopped waiting for one
 	closed    error     // set once the client accepts no more requests
 	session   *Session  // the newest session, which may be opening or may have ended
 	current   *Session  // the newest session that was opened
@@ -108,9 +115,10 @@ type Client struct {
 	watches   map[*Watch]struct{}
 	checkWait time.Duration // before the next check for a nearer server
 
-	server          string   // the address of the current or last connection attempt
-	expiredSessions []int64  // the newest; the servers may still have them
-	unreleased      []*Grant // were lost with their session outside a task, so an unguarded write may rely on them
+	server          string              // the address of the current or last connection attempt
+	expiredSessions []int64             // the newest; the servers may still have them
+	fencing         map[*Grant]struct{} // the grants, held or lost, that the application has not finished with
+	lostNodes       map[string]string   // the ephemeral nodes of expired sessions, by the path that was requested
 	blocks          map[*scopedTask]struct{}
 	loops           map[*loop]struct{}
 	suspended       map[*Mirror]struct{} // mirrors that resume on the next link
@@ -122,6 +130,17 @@ type Client struct {
 // for 10 seconds if ctx has no deadline, and then fails with [ErrUnreachable]. The context has no
 // effect on the client after Connect returns.
 func Connect(ctx context.Context, options Options) (*Client, error) {
+	return startClient(ctx, options, false)
+}
+
+// ConnectEventually is like [Connect], for an application that must start during an outage. If no
+// server has responded by the deadline, the client keeps connecting in the background, and its calls wait
+// as in any outage. Invalid options, and credentials that a server rejects in time, are still errors.
+func ConnectEventually(ctx context.Context, options Options) (*Client, error) {
+	return startClient(ctx, options, true)
+}
+
+func startClient(ctx context.Context, options Options, eventually bool) (*Client, error) {
 	if _, limited := ctx.Deadline(); !limited {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, defaultConnectTimeout)
@@ -131,12 +150,12 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := ctx.Err(); err != nil {
+	if err := ctx.Err(); err != nil && !(eventually && err == context.DeadlineExceeded) {
 		c.stop()
 		return nil, connectError(err, err)
 	}
 	go c.maintainConnection()
-	if err := c.awaitConnection(ctx); err != nil {
+	if err := c.awaitConnection(ctx, eventually); err != nil {
 		go c.Close() // may have to wait for a session that is just being opened
 		return nil, err
 	}
@@ -151,7 +170,6 @@ func newClient(options Options) (*Client, error) {
 	if options.ReopenSession && !reopen {
 		return nil, newError("config", "Options.ReopenSession cannot be combined with NoSession or NoReopen")
 	}
-	awaitsReleases := reopen && !options.ReopenSession
 	options.ReopenSession = reopen
 	if options.Session == 0 {
 		options.Session = defaultSessionTimeout
@@ -166,8 +184,11 @@ func newClient(options Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Options: options, dialer: dialer, stopped: make(chan struct{}), finished: make(chan struct{})}
-	c.awaitsReleases = awaitsReleases
+	c := &Client{Options: options, clientState: &clientState{dialer: dialer, stopped: make(chan struct{}), finished: make(chan struct{})}}
+	if c.outerLocks, err = readOuterLocks(); err != nil {
+		return nil, err
+	}
+	c.root, c.fencing = c, map[*Grant]struct{}{}
 	c.lifetime, c.stop = context.WithCancel(context.Background())
 	c.watches, c.suspended = map[*Watch]struct{}{}, map[*Mirror]struct{}{}
 	c.blocks, c.loops = map[*scopedTask]struct{}{}, map[*loop]struct{}{}
@@ -178,11 +199,13 @@ func newClient(options Options) (*Client, error) {
 	return c, nil
 }
 
-func (c *Client) awaitConnection(ctx context.Context) error {
+func (c *Client) awaitConnection(ctx context.Context, eventually bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for !c.connected && c.closed == nil {
-		if err := c.changed.wait(ctx, &c.mu); err != nil {
+		if err := c.changed.wait(ctx, &c.mu); eventually && err == context.DeadlineExceeded {
+			c.connected = true
+		} else if err != nil {
 			return connectError(err, c.lastError)
 		}
 	}

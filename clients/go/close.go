@@ -10,6 +10,9 @@ import "context"
 // the background; if the process exits first, the session expires. Close may be called repeatedly,
 // and from such a task.
 func (c *Client) Close() {
+	if c.view != nil {
+		return
+	}
 	c.mu.Lock()
 	c.excuseBlocks(goroutineName())
 	c.closeOnce.Do(func() {

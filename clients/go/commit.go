@@ -24,13 +24,13 @@ func Releasing(g *Grant) Option {
 // commitAndRelease is Write for a transaction with the option Releasing.
 func (c *Client) commitAndRelease(ctx context.Context, grants []*Grant, args []any, with []Option) (Map, error) {
 	g := grants[0]
-	if len(grants) > 1 || g == nil || g.session == nil || g.session.client != c {
+	if len(grants) > 1 || g == nil || g.session == nil || g.session.client != c.root {
 		return nil, newError("bad_params", "a transaction can release only one grant, which this client must have acquired")
 	}
 	if g.kind.release.takesUnused {
 		return nil, newError("bad_params", "releasing a claim would give its item back: write first, and then call Done")
 	}
-	options := c.guardedOptions(ctx, append(with[:len(with):len(with)], g.Guard()))
+	options := c.guardedOptions(ctx, append(with[:len(with):len(with)], g.Guard()), guards)
 	delete(options, releasingKey)
 	r, err := newWrite("multi", c.fullArgs("multi", args, options), options)
 	if err == nil {
@@ -38,7 +38,7 @@ func (c *Client) commitAndRelease(ctx context.Context, grants []*Grant, args []a
 	}
 	if err != nil {
 		c.mu.Lock()
-		g.releaseAfterWrite(scopeOf(ctx))
+		g.releaseAfterWrite(scopesOf(ctx))
 		c.mu.Unlock()
 		g.ReleaseContext(ctx)
 		return nil, err
@@ -52,7 +52,7 @@ func (c *Client) commitAndRelease(ctx context.Context, grants []*Grant, args []a
 // awaitLastWrite queues a write and the release in one step. The writer therefore sends them together,
 // and their sequence numbers keep the release behind every retry of the write.
 func (g *Grant) awaitLastWrite(ctx context.Context, r *request) (Map, error) {
-	c, caller := g.session.client, scopeOf(ctx)
+	c, caller := g.session.client, scopesOf(ctx)
 	ctx, cancel := g.outliving(ctx)
 	defer cancel()
 	r.deadline, _ = ctx.Deadline()
@@ -69,7 +69,7 @@ func (g *Grant) awaitLastWrite(ctx context.Context, r *request) (Map, error) {
 
 // releaseAfterWrite lifts no guard, so the later writes of the grant's tasks fail. It requires the
 // client's mutex.
-func (g *Grant) releaseAfterWrite(caller *scope) {
+func (g *Grant) releaseAfterWrite(caller []*scope) {
 	wasHeld := g.held()
 	g.releaseFor(caller, g.kind.release)
 	for _, s := range g.scopes {

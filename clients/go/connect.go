@@ -269,6 +269,7 @@ func (h *handshake) hello(key string) error {
 	if err != nil {
 		return err
 	}
+	h.client.founding.Store(d.identity.founding)
 	d.cluster = asString(result["cluster"]) // detects an address that moves to another cluster
 	d.servers.learn(asList(result["members"]))
 	h.dialer, h.origin = *d, fmt.Sprint(result["founding"], " ", result["recoveries"], " ", d.user())

@@ -8,29 +8,26 @@ import (
 	tidelock "tidelock.invalid/tidelock.git/clients/go"
 )
 
-func TestOnlyTheGoroutineOfATaskGetsADeadlock(t *testing.T) {
+func TestOnlyATimeLimitOrTheOptOutExemptsAWaitFromADeadlock(t *testing.T) {
 	ctx, c, path := begin(t)
-	started, limited, cancelled := make(chan error, 1), make(chan error, 1), make(chan error, 1)
-	go func() {
-		outer, cancel := context.WithCancel(context.Background())
-		defer time.AfterFunc(2*time.Second, cancel).Stop()
-		cancelled <- must(c.Lock(ctx, path+"-cancelled")).Do(outer, func(in context.Context, _ *tidelock.Grant) error {
-			return errorOf(c.Lock(in, path+"-cancelled"))
-		})
-	}()
-	go func() {
-		limited <- must(c.Lock(ctx, path+"-limited")).Do(context.Background(), func(in context.Context, _ *tidelock.Grant) error {
-			brief, cancel := context.WithTimeout(in, 2*time.Second)
+	request, cancel := context.WithCancel(context.Background()) // as net/http has it
+	defer cancel()
+	limited := background(func() error {
+		return c.Mutex(path+"-limited").Do(request, func(task context.Context, _ *tidelock.Grant) error {
+			brief, cancel := context.WithTimeout(task, 3*time.Second)
 			defer cancel()
 			return errorOf(c.Lock(brief, path+"-limited"))
 		})
-	}()
-	expect(t, must(c.Lock(ctx, path)).Do(context.Background(), func(in context.Context, _ *tidelock.Grant) error {
-		go func() { started <- errorOf(c.Lock(valuesOf{in}, path)) }()
-		expect(t, errorOf(c.Lock(in, path)), tidelock.ErrDeadlock)
-		expect(t, <-limited, context.DeadlineExceeded)
-		expect(t, <-cancelled, context.Canceled)
-		return nil
+	})
+	var detached <-chan error
+	expect(t, c.Mutex(path).Do(request, func(task context.Context, lock *tidelock.Grant) error {
+		detached = background(func() error { return errorOf(c.Mutex(path).Lock(valuesOf{task}, tidelock.Unguarded())) })
+		awaitState(t, c, "lock", path, "waiting", int64(1))
+		expect(t, errorOf(c.Lock(task, path)), tidelock.ErrDeadlock)
+		expect(t, errorOf(lock.Guarded().Lock(request, path)), tidelock.ErrDeadlock)
+		expect(t, errorOf(connect(t).Lock(task, path)), tidelock.ErrDeadlock)
+		equal(t, <-limited, context.DeadlineExceeded)
+		return ctx.Err()
 	}), nil)
-	expect(t, <-started, nil)
+	expect(t, <-detached, nil)
 }

@@ -22,7 +22,8 @@
 // Locks, terms, claims, memberships and ephemeral nodes belong to the client's [Session]. The
 // session expires if no server can be reached for its timeout. Its grants are then lost, and its
 // pending writes fail with [ErrSessionExpired]. Reads, watches and followers continue. The client opens
-// a new session, in which the writes of a task that has lost its grant keep failing.
+// a new session. Writes without a guard keep failing until the lost grants are released, and the lost
+// ephemeral nodes are created again or acknowledged with [Client.OpenSession].
 //
 // [Options.Logger] reports these events, and [Client.Status] serves health checks.
 //

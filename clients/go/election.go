@@ -41,7 +41,7 @@ func (c *Client) WhileLeading(ctx context.Context, path, value string, task func
 	defer l.end()
 	for {
 		var term *Grant
-		_, err := c.OpenSession(ctx)
+		_, err := c.openSession(ctx)
 		if l.enter(loopWaiting); err == nil {
 			term, err = c.Election(path).Campaign(ctx, value, Unguarded())
 		}

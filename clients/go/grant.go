@@ -8,9 +8,11 @@ import (
 )
 
 // Grant is something that a session holds: a lock, semaphore permits, a leader's term, a queue
-// claim, a membership, or what your own recipe grants. It can be lost at any time, so work under it with
-// [Grant.Do] or [Grant.Context], whose contexts guard the client's writes. Protect other systems with
-// the token.
+// claim, a membership, or what your own recipe grants. It can be lost at any time, so write through
+// [Grant.Guarded], or with the context of [Grant.Do] or [Grant.Context]. Protect other systems with the token.
+//
+// From a loss until the grant is released or its Do returns, the client's other writes fail too, unless
+// they are guarded by another grant or have the option [Unguarded].
 type Grant struct {
 	Path  string // the ephemeral node that represents the grant
 	Token int64  // the fencing token, which is higher than that of every earlier holder
@@ -38,6 +40,7 @@ type Grant struct {
 	conversions int           // unfinished calls that delete the node if they succeed
 	ended       bool
 	err         error
+	handedOver  bool     // the release was requested, so it concerns the goroutines of its task as a loss does
 	unused      bool     // the release costs the claim's item no attempt
 	failure     []byte   // the error of a claim's task, which a dead letter keeps
 	release     *request // the only release, so that a second Release cannot end another hold
@@ -67,9 +70,13 @@ func (g *Grant) Guard() Option {
 		case "session_expired": // the write fails with this error unless it has another session
 			token = math.MaxInt64
 		}
-		for _, path := range g.paths {
-			addGuard(options, completePath(asString(path)), token)
-		}
+		g.addGuards(options, token)
+	}
+}
+
+func (g *Grant) addGuards(options Map, token int64) {
+	for _, path := range g.paths {
+		addGuard(options, completePath(asString(path)), token)
 	}
 }
 
@@ -148,7 +155,7 @@ func (g *Grant) ReleaseContext(ctx context.Context) error {
 }
 
 func (g *Grant) awaitRelease(ctx context.Context, how ending) (Map, error) {
-	r := g.startReleaseIn(scopeOf(ctx), how)
+	r := g.startReleaseIn(scopesOf(ctx), how)
 	ctx, cancel := g.outliving(ctx)
 	defer cancel()
 	result, err := g.session.client.await(ctx, r)
@@ -182,7 +189,7 @@ func (g *Grant) outliving(ctx context.Context) (context.Context, context.CancelF
 
 func (g *Grant) startRelease(how ending) *request { return g.startReleaseIn(nil, how) }
 
-func (g *Grant) startReleaseIn(caller *scope, how ending) *request {
+func (g *Grant) startReleaseIn(caller []*scope, how ending) *request {
 	c := g.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,15 +198,13 @@ func (g *Grant) startReleaseIn(caller *scope, how ending) *request {
 
 // releaseFor ends the grant locally before another client can acquire it. It requires the client's
 // mutex.
-func (g *Grant) releaseFor(caller *scope, how ending) *request {
+func (g *Grant) releaseFor(caller []*scope, how ending) *request {
 	if g.release != nil {
 		return g.release
 	}
 	wasHeld := g.held()
-	if wasHeld {
+	if g.dismiss(); wasHeld {
 		g.liftScopes(caller)
-	} else {
-		g.dismiss()
 	}
 	if wasHeld && !how.movesItem { // any goroutine may finish an item
 		g.overtakeBlocks(caller)
@@ -299,6 +304,8 @@ func (g *Grant) end(cause error) {
 	g.session.client.stopLater(g.hold, MeasuredHold, nil)
 	if g.ended = true; cause != nil {
 		g.lose(cause)
+	} else {
+		g.dismiss()
 	}
 	g.cancel()
 	for _, b := range g.blocks {

@@ -16,7 +16,7 @@ type grantKind struct {
 
 	shared  bool // a repeated acquisition returns the same grant, which one release ends
 	patient bool // the acquisition retries temporary rejections without a time limit
-	managed bool // a loop holds the grant outside a task, and deals with its loss
+	managed bool // no code of the application runs under the grant, so its loss fences nothing
 }
 
 // ending is a function that ends a grant, or undoes another late result.

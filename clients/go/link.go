@@ -229,6 +229,7 @@ func (c *Client) dispatch(l *link, m *message) {
 	case "ephemeral_deleted":
 		if ownSession {
 			key := grantKey{asString(at(m.params, 1)), asInt(at(m.params, 2))}
+			delete(l.session.ephemerals, key.path)
 			l.session.grantDeleted(key, at(m.params, 3) == true)
 		}
 	case "recall":

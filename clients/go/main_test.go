@@ -22,6 +22,10 @@ const testTimeout = 60 * time.Second
 var shared *tidelocktest.Server
 
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == formerHolderMode {
+		runFormerHolder(os.Args[2], os.Args[3])
+		return
+	}
 	var err error
 	if shared, err = tidelocktest.NewServer(); err != nil {
 		log.Fatal(err)

@@ -18,7 +18,7 @@ func (c *Client) Create(ctx context.Context, path string, data any, with ...Opti
 
 // Set replaces a node's data and returns its new version. data is a string, a []byte or nil.
 func (c *Client) Set(ctx context.Context, path string, data any, with ...Option) (int64, error) {
-	r, err := newWrite("set", []any{c.FullPath(path), data}, c.guardedOptions(ctx, with))
+	r, err := newWrite("set", []any{c.FullPath(path), data}, c.guardedOptions(ctx, with, guards))
 	if err != nil {
 		return 0, err
 	}
@@ -64,9 +64,13 @@ func (c *Client) Write(ctx context.Context, method string, args []any, with ...O
 			return c.commitAndRelease(ctx, grants, args, with)
 		}
 	}
-	options := c.guardedOptions(ctx, with)
-	if method == "user.add" || method == "user.remove" { // the protocol has no guards for them
-		options, _ = c.checkedOptions(ctx, with)
+	how := guards
+	if method == "call" {
+		how |= waits
+	}
+	options := c.guardedOptions(ctx, with, how)
+	if (method == "user.add" || method == "user.remove") && applyOptions(with)["guard"] == nil {
+		delete(options, "guard") // the protocol has no guards for them
 	}
 	result, err := c.sendWrite(ctx, method, c.fullArgs(method, args, options), options)
 	return c.localResult(method, result), err

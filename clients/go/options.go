@@ -14,6 +14,7 @@ const (
 	argumentsKey = "(arguments)" // a Map that typed methods add to the recipe's arguments
 	waitKey      = "(wait)"      // a time.Duration
 	unguardedKey = "(unguarded)" // drops the guards of the context
+	fenceKey     = "(fence)"     // the []any of entries that the context adds to the option fence
 	releaseKey   = "(release)"   // the function that releases a grant
 	releasingKey = "(releasing)" // the []*Grant that a transaction is to release
 	failureKey   = "(failure)"   // the error with which the method fails

@@ -44,7 +44,7 @@ func (c *Client) RunPartitions(ctx context.Context, path string, count int, task
 	defer p.end()
 	for {
 		var member *Grant
-		_, err := c.OpenSession(ctx)
+		_, err := c.openSession(ctx)
 		if p.enter(loopWaiting); err == nil {
 			member, err = c.waitFor(ctx, grantKind{managed: true}, "partitions.join", Map{"path": p.path, "count": count}, unguarded)
 		}
@@ -162,11 +162,15 @@ func (p *partitionLoop) own(ctx context.Context, member *Grant, number int) erro
 }
 
 func (p *partitionLoop) runTask(ctx context.Context, partition *Partition) error {
-	err := partition.do(ctx, func(ctx context.Context, _ *Grant) error {
-		if err := ctx.Err(); err != nil {
+	err := partition.do(ctx, func(taskCtx context.Context, g *Grant) error {
+		if err := taskCtx.Err(); err != nil {
 			return err
 		}
-		return recovering(func() error { return p.task(ctx, partition) })
+		err := recovering(func() error { return p.task(taskCtx, partition) })
+		p.client.mu.Lock()
+		defer p.client.mu.Unlock()
+		g.handedOver = ctx.Err() != nil
+		return err
 	}, true)
 	if err == nil {
 		return errTaskReturned

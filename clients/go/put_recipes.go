@@ -92,7 +92,7 @@ func (c *Client) storeRecipes(ctx context.Context, files []any) (names []string,
 		names = append(names, asString(name))
 	}
 	if len(names) > 0 { // recipes are outside the prefix
-		_, err = c.sendWrite(ctx, "multi", []any{plan["ops"]}, c.guardedOptions(ctx, nil))
+		_, err = c.sendWrite(ctx, "multi", []any{plan["ops"]}, c.guardedOptions(ctx, nil, guards))
 	}
 	return names, err
 }

@@ -168,8 +168,10 @@ func (c *Claim) Do(ctx context.Context, task func(context.Context, *Grant) error
 func (c *Claim) startGiveBackUnused() bool {
 	c.session.client.mu.Lock()
 	defer c.session.client.mu.Unlock()
-	if !c.held() || len(c.blocks) > 0 {
+	if !c.held() {
 		c.dismiss()
+		return false
+	} else if len(c.blocks) > 0 {
 		return false
 	}
 	c.unused = true
@@ -222,7 +224,7 @@ func (c *Claim) Retry(ctx context.Context, reason string, with ...Option) (dead 
 		c.startGiveBackUnused() // a claim that has ended only needs to be dismissed
 		return false, c.lost(c.endCause())
 	}
-	caller := scopeOf(ctx)
+	caller := scopesOf(ctx)
 	ctx, cancel := c.outliving(ctx)
 	defer cancel()
 	client := c.session.client
@@ -236,10 +238,12 @@ func (c *Claim) Retry(ctx context.Context, reason string, with ...Option) (dead 
 	}
 	if result["returned"] != true {
 		c.end(c.deleted())
+		c.dismiss()
 		return false, c.lost(c.deleted())
 	}
 	c.liftScopes(caller)
 	c.end(nil)
+	c.dismiss()
 	return result["dead"] == true, nil
 }
 

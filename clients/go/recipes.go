@@ -29,7 +29,7 @@ func newCall(function string, args, options Map) (*request, error) {
 }
 
 func (c *Client) call(ctx context.Context, function string, args Map, with []Option) (Map, error) {
-	r, err := newCall(function, args, c.guardedOptions(ctx, with))
+	r, err := newCall(function, args, c.guardedOptions(ctx, with, guards))
 	if err != nil {
 		return nil, err
 	}

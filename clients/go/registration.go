@@ -83,13 +83,15 @@ func (g *Registration) run(ctx context.Context) {
 
 func (g *Registration) join(ctx context.Context) (*Membership, error) {
 	c := g.registry.client
-	if _, err := c.OpenSession(ctx); err != nil {
+	if _, err := c.openSession(ctx); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
 	latest := g.published
 	c.mu.Unlock()
-	member, err := g.registry.Join(ctx, g.id, latest.data, append(g.options, InState(latest.state))...)
+	kind := memberKind
+	kind.managed = true
+	member, err := g.registry.join(ctx, kind, g.id, latest.data, append(g.options, InState(latest.state), Unguarded()))
 	if err == nil {
 		g.options = []Option{withoutTakeOver(g.options)}
 		member.published = latest

@@ -49,9 +49,13 @@ func (c *Client) Registry(path string) *Registry { return &Registry{c, c.FullPat
 // session uses the ID. It accepts [TakeOver], [InState], [HealthTimeout] and guards.
 // [Registry.Register] also joins again after a loss.
 func (r *Registry) Join(ctx context.Context, id, data string, with ...Option) (*Membership, error) {
-	g, err := r.client.waitFor(ctx, memberKind, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
+	return r.join(ctx, memberKind, id, data, with)
+}
+
+func (r *Registry) join(ctx context.Context, kind grantKind, id, data string, with []Option) (*Membership, error) {
+	g, err := r.client.waitFor(ctx, kind, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
 	if errors.Is(err, ErrTaken) && r.removeOwnMember(ctx, id) {
-		g, err = r.client.waitFor(ctx, memberKind, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
+		g, err = r.client.waitFor(ctx, kind, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
 	}
 	if err != nil {
 		return nil, err

@@ -22,6 +22,8 @@ type request struct {
 	kind     *grantKind // set if the caller turns the result into a Grant
 	putBack  func(Map)  // undoes a late result that is no grant
 	replaces *Grant     // the read lock of an upgrade
+	fence    []any      // the entries of that option
+	changes  []nodeChange
 
 	// The caller's goroutine encodes the parameters, so an invalid value fails only its own request.
 	args, options, guard  []byte
@@ -29,6 +31,7 @@ type request struct {
 
 	isWrite    bool // gets a sequence number and is applied once
 	unguarded  bool // the caller has passed Unguarded
+	holding    bool // it names the grants that stay held while it waits
 	insistent  bool // is retried even after a persistent rejection
 	detached   bool // is sent even if the caller stops waiting
 	patient    bool // waits for a server without a time limit
@@ -149,6 +152,8 @@ func (r *request) encodeOptions(e *encoder, options Map) error {
 		case "session", "seq", "ack", "abandon", "guard": // added to each copy of the write
 		case unguardedKey:
 			r.unguarded = true
+		case fenceKey:
+			r.fence = asList(value)
 		case waitKey:
 			limit, _ := value.(time.Duration)
 			if r.method != "call" {
@@ -162,6 +167,7 @@ func (r *request) encodeOptions(e *encoder, options Map) error {
 			}
 			r.waitUntil, r.hasWait = time.Now().Add(limit), true
 		default:
+			r.holding = r.holding || name == "holding"
 			e.EncodeString(name)
 			if err := e.value(value, argumentDepth-1); err != nil {
 				return err
@@ -193,9 +199,15 @@ func newWrite(method string, args []any, options Map) (*request, error) {
 	if method == "call" {
 		r.trackJoin(args[1])
 		r.trackTake()
+	} else if method == "multi" {
+		r.trackTransaction(args[0])
+	} else {
+		r.trackChange(0, method, args[0], options)
 	}
 	return r, nil
 }
+
+func (r *request) takesGuards() bool { return r.method != "user.add" && r.method != "user.remove" }
 
 // newUpkeep returns a request that the client sends on its own behalf. The arguments are always
 // encodable.
@@ -262,8 +274,8 @@ func (c *Client) submit(r *request) error {
 		if err != nil {
 			return err
 		}
-		if len(c.unreleased) > 0 && r.isBare() { // sessionForWrite may just have noticed the expiry
-			return c.unreleased[0].unreleasedError()
+		if err := c.applyFence(r); err != nil { // sessionForWrite may just have noticed the expiry
+			return err
 		}
 		r.session = s
 		if r.member != "" {
@@ -355,6 +367,9 @@ func (c *Client) finish(r *request, result Map, err error) {
 	}
 	if r.cleanupArgs != nil && err != nil {
 		r.session.cleanupFailed(r, err)
+	}
+	if r.changes != nil && err == nil {
+		r.session.noteChanges(r, result)
 	}
 	abandoned := r.withdrawn && (!r.settling || r.delivered)
 	r.deliver(result, err)

@@ -43,7 +43,8 @@ func (m *RWMutex) TryLock(ctx context.Context, with ...Option) (lock *Grant, ok 
 // [Grant.Do]; continue with the context of the write lock. After an error the read lock is normally
 // still held. It is lost if the upgrade succeeds after the caller has stopped waiting.
 func (m *RWMutex) Upgrade(ctx context.Context, read *Grant, with ...Option) (write *Grant, err error) {
-	options, _ := m.client.checkedOptions(ctx, with)
+	options := m.client.root.guardedOptions(ctx, with, waits)
+	delete(options, "holding") // the call ends the read lock, and the recipe detects competing upgrades
 	r, err := newCall("rwlock.upgrade", Map{"path": read.node, "token": read.Token}, options)
 	if err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func (m *RWMutex) Upgrade(ctx context.Context, read *Grant, with ...Option) (wri
 	adoption, cancel := read.outliving(ctx)
 	defer cancel()
 	if write, err = r.adoptGrant(adoption, began); err == nil {
-		write.succeed(read, scopeOf(ctx))
+		write.succeed(read, scopesOf(ctx))
 	}
 	read.replaced() // after an error, it is already lost
 	return write, r.explain(err)
@@ -103,7 +104,7 @@ func (m *RWMutex) Downgrade(ctx context.Context, write *Grant) (*Grant, error) {
 		write.startRelease(write.kind.release)
 		return nil, err
 	}
-	read.succeed(write, scopeOf(ctx))
+	read.succeed(write, scopesOf(ctx))
 	return read, nil
 }
 
@@ -112,4 +113,5 @@ func (g *Grant) replaced() {
 	g.session.client.mu.Lock()
 	defer g.session.client.mu.Unlock()
 	g.end(nil)
+	g.dismiss()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	tidelock "tidelock.invalid/tidelock.git/clients/go"
+	"tidelock.invalid/tidelock.git/clients/go/tidelocktest"
 )
 
 // valuesOf is a context that keeps only the values of another one.
@@ -36,11 +37,12 @@ func TestEveryKindOfWriteFailsUnderALostGrant(t *testing.T) {
 	} {
 		expect(t, err, tidelock.ErrGuardFailed)
 	}
-	must(connect(t).Create(lost, at, nil))
-	must(c.Set(lost, at, nil, tidelock.Unguarded()))
+	expect(t, errorOf(connect(t).Create(lost, at, nil)), tidelock.ErrGuardFailed)
+	must(c.Create(lost, at, nil, tidelock.Unguarded()))
+	must(tidelocktest.Start(t).Connect(t, tidelock.Options{}).Create(lost, at, nil)) // another cluster
 }
 
-func TestTheContextOfAFailedTaskCannotWrite(t *testing.T) {
+func TestAFailedTaskDisablesNothing(t *testing.T) {
 	ctx, c, path := begin(t)
 	count := c.Counter(path + "-n")
 	contextAfter := func(end func() error) (task context.Context) {
@@ -53,13 +55,25 @@ func TestTheContextOfAFailedTaskCannotWrite(t *testing.T) {
 	}
 	for _, end := range []func() error{func() error { return errors.New("declined") }, func() error { panic("declined") }} {
 		task := contextAfter(end)
-		expectText(t, errorOf(count.Add(task, 1)), tidelock.ErrGuardFailed, "has failed")
-		expect(t, errorOf(count.Add(valuesOf{task}, 1)), tidelock.ErrGuardFailed)
-		must(count.Add(ctx, 1))
+		expect(t, errorOf(count.Add(task, 1)), context.Canceled)
+		must(count.Add(valuesOf{task}, 1))
 	}
-	task := contextAfter(func() error { return nil })
-	expect(t, errorOf(count.Add(task, 1)), context.Canceled)
-	must(count.Add(valuesOf{task}, 1))
+}
+
+func TestTheGoroutinesOfALostTaskWriteOnlyInANewTask(t *testing.T) {
+	ctx, c, path := begin(t)
+	count := c.Counter(path + "-n")
+	var former context.Context
+	expect(t, c.Mutex(path).Do(ctx, func(task context.Context, lock *tidelock.Grant) error {
+		former = valuesOf{task}
+		revoke(t, ctx, lock)
+		return errorOf(c.Lock(former, path+"-nested"))
+	}), tidelock.ErrGuardFailed)
+	must(count.Add(ctx, 1))
+	expect(t, errorOf(count.Add(former, 1)), tidelock.ErrGuardFailed)
+	expect(t, c.Mutex(path+"-new").Do(former, func(task context.Context, _ *tidelock.Grant) error {
+		return errorOf(count.Add(task, 1))
+	}), nil)
 }
 
 func TestAConvertedLockGuardsTheTaskInPlaceOfTheOldOne(t *testing.T) {
@@ -126,6 +140,7 @@ func TestAWorkerEndsWithTheGrantThatEnclosesIt(t *testing.T) {
 	})
 	awaitState(t, c, "queue", path, "waiting", int64(1))
 	revoke(t, ctx, lock)
+	expect(t, lock.Release(), nil)
 	must(c.Queue(path).Add(ctx, nil, tidelock.MaxAttempts(1)))
 	expect(t, <-ended, tidelock.ErrGuardFailed)
 	equal(t, must(c.Queue(path).Claim(ctx)).Attempts, 1)

@@ -34,10 +34,15 @@ type Session struct {
 	grants    map[grantKey][]*Grant
 	joins     map[string]*joins // by the member's node
 	unchecked []*Grant          // wait for checkDelay
+
+	ephemerals map[string]string // the requested path of each ephemeral node that the application has created
 }
 
 func newSession(c *Client) *Session {
-	return &Session{client: c, done: make(chan struct{}), grants: map[grantKey][]*Grant{}, joins: map[string]*joins{}}
+	return &Session{
+		client: c.root, done: make(chan struct{}), grants: map[grantKey][]*Grant{}, joins: map[string]*joins{},
+		ephemerals: map[string]string{},
+	}
 }
 
 // ID returns the number under which the servers and the command line list the session.
@@ -58,7 +63,7 @@ func (s *Session) Err() error {
 func (s *Session) String() string { return fmt.Sprintf("tidelock.Session(%d)", s.id) }
 
 // CurrentSession returns the most recently opened session, which may have expired. It returns nil
-// if the client was opened with Options.NoSession.
+// if there has been none.
 func (c *Client) CurrentSession() *Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +72,20 @@ func (c *Client) CurrentSession() *Session {
 
 // OpenSession returns the live session. If the session has expired, OpenSession opens a new
 // session, which then serves the whole client. It waits for a server until ctx is done.
+//
+// It also acknowledges the loss of the ephemeral nodes of earlier sessions. Until then, or until
+// those nodes are created again, writes without a guard fail with [ErrSessionExpired].
 func (c *Client) OpenSession(ctx context.Context) (*Session, error) {
+	s, err := c.openSession(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s.live() {
+		c.lostNodes = nil
+	}
+	return s, err
+}
+
+func (c *Client) openSession(ctx context.Context) (*Session, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -117,7 +135,7 @@ func (c *Client) sessionForWrite(reopen bool) (*Session, error) {
 		return nil, errNoSession()
 	}
 	c.session.checkDeadline()
-	if c.session.err != nil && !reopen {
+	if c.session.err != nil && !reopen && c.current != nil {
 		return nil, c.current.err
 	}
 	if c.session.err != nil {
@@ -178,10 +196,13 @@ func (s *Session) end(err error) {
 		}
 	}
 	for _, g := range s.heldGrants() {
-		if c.awaitsReleases && !g.kind.managed && len(g.blocks) == 0 {
-			c.unreleased = append(c.unreleased, g)
-		}
 		g.end(err)
+	}
+	for path, requested := range s.ephemerals {
+		if c.lostNodes == nil {
+			c.lostNodes = map[string]string{}
+		}
+		c.lostNodes[requested] = path
 	}
 	if c.link != nil && c.link.session == s {
 		c.dropLink(c.link, errSessionChanged)

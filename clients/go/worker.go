@@ -85,9 +85,12 @@ func (q *Queue) newWorker(handle func(context.Context, *Claim) error, with []Opt
 func (w *worker) serve(ctx context.Context) error {
 	for {
 		var claim *Claim
-		_, err := w.queue.client.OpenSession(ctx)
+		_, err := w.queue.client.openSession(ctx)
 		if w.count(0); err == nil {
-			claim, err = w.queue.Claim(ctx, w.claiming...)
+			err = w.queue.client.checkEnclosing(ctx, w.claiming)
+		}
+		if err == nil {
+			claim, err = w.queue.Claim(ctx, append(unguarded, w.claiming...)...)
 		}
 		switch {
 		case err == nil && (ctx.Err() != nil || w.queue.client.checkEnclosing(ctx, w.claiming) != nil):
@@ -129,7 +132,6 @@ func (w *worker) attempt(ctx context.Context, claim *Claim) error {
 	if failure == nil || !claim.Held() {
 		return failure
 	}
-	scopeOf(ctx).task.fail() // after a retry, Claim.Do does not see the failure
 	c, delay := w.queue.client, w.delayAfter(claim.Attempts)
 	c.mu.Lock()
 	c.logRetry(Logger.Warn, "queue.work", w.queue.path, failure, delay)

@@ -139,8 +139,8 @@ func (l *link) encode(e *encoder, r *request) {
 
 func (l *link) encodeWriteOptions(e *encoder, r *request) {
 	abandon := r.abandoned != nil || r.withdrawn && r.canAbandon()
-	count := 3 + r.optionCount
-	for _, present := range [...]bool{abandon, len(r.guard) > 0, r.hasWait} {
+	count, waitUntil := 3+r.optionCount, r.serverDeadline()
+	for _, present := range [...]bool{abandon, len(r.guard) > 0, !waitUntil.IsZero()} {
 		if present {
 			count++
 		}
@@ -158,13 +158,22 @@ func (l *link) encodeWriteOptions(e *encoder, r *request) {
 		e.EncodeString("guard")
 		e.buffer.Write(r.guard)
 	}
-	if r.hasWait {
-		left := milliseconds(time.Until(r.waitUntil))
+	if !waitUntil.IsZero() {
+		left := milliseconds(time.Until(waitUntil))
 		if left < 1 {
 			left = 1
 		}
 		e.integerOption("timeout_ms", left)
 	}
+}
+
+// serverDeadline returns the end of the wait on the server, or zero. A context's deadline tells the leader that
+// a cycle through the call is no deadlock. It is postponed, so that the caller gets the context's error.
+func (r *request) serverDeadline() time.Time {
+	if !r.hasWait && (r.holding || r.laneName != "") && !r.deadline.IsZero() && time.Until(r.deadline) < waitMax-waitSlack {
+		return r.deadline.Add(waitSlack)
+	}
+	return r.waitUntil
 }
 
 func (e *encoder) integerOption(name string, value int64) {

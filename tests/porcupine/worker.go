@@ -87,14 +87,14 @@ func (w *worker) readMirror(mirror *tidelock.Mirror, path string) {
 	w.recordRead(call, request{kind: mirrorRead, path: path}, response{value: string(node.Data)}, err)
 }
 
-// write stores a value that no other write has.
+// write stores a value that no other write has. It does not depend on the locks of the client's other workers.
 func (w *worker) write(in request, with ...tidelock.Option) {
 	ctx, cancel := w.timeout()
 	defer cancel()
 	w.writes++
 	in.value = fmt.Sprintf("%d.%d", w.id, w.writes)
 	call := w.now()
-	version, err := w.client.Set(ctx, in.path, in.value, with...)
+	version, err := w.client.Set(ctx, in.path, in.value, append(with, tidelock.Unguarded())...)
 	w.record(w.id, call, in, response{outcome: w.outcomeOf(err, tidelock.ErrBadVersion), version: version})
 }
 

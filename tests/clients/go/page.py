@@ -25,7 +25,8 @@ with open(os.path.join(ROOT, "clients/go/go.mod"), encoding="utf-8") as definiti
 # An example that blocks is cancelled after two seconds. They run concurrently.
 HARNESS = """package main
 
-import ("context"; "errors"; "fmt"; "testing"; "time"; tidelock "%s")
+import ("context"; "errors"; "fmt"; "net/http"; "testing"; "time")
+import (tidelock "%s"; "%s/tidelockhttp")
 
 func check(t *testing.T, example func(context.Context, *tidelock.Client) error, blocks bool) {
     t.Parallel()
@@ -38,7 +39,7 @@ func check(t *testing.T, example func(context.Context, *tidelock.Client) error, 
     if blocks { time.AfterFunc(2*time.Second, cancel); want = context.Canceled }
     if err := example(ctx, client); err != want { t.Fatalf("got %%v, want %%v", err, want) }
 }
-""" % MODULE
+""" % (MODULE, MODULE)
 EXAMPLE = """
 func TestBlock%d(t *testing.T) {
     check(t, func(ctx context.Context, client *tidelock.Client) error {

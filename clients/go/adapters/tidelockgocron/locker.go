@@ -95,8 +95,10 @@ func (l *Locker) start(ctx context.Context, job string) (gocron.Lock, error) {
 func (l *Locker) acquire(ctx context.Context, job string) (*tidelock.Grant, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	if _, err := l.client.OpenSession(ctx); err != nil {
-		return nil, err
+	if l.client.Status().State == "expired" { // OpenSession would also acknowledge the application's losses
+		if _, err := l.client.OpenSession(ctx); err != nil {
+			return nil, err
+		}
 	}
 	grant, acquired, err := l.client.Mutex(l.pathOf(job)).TryLock(ctx)
 	if err == nil && !acquired {

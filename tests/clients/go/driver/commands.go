@@ -65,6 +65,14 @@ func guard(key any) tidelock.Option {
 	return grantAt(key).Guard()
 }
 
+// through returns the client and the option for the key of a guard.
+func through(c *tidelock.Client, key any) (*tidelock.Client, tidelock.Option) {
+	if name := text(key); strings.HasPrefix(name, "view:") {
+		return grantAt(name[len("view:"):]).Guarded(), omitted
+	}
+	return c, guard(key)
+}
+
 func execute(ctx context.Context, name string, args []any) (any, error) {
 	args = append(args, nil, nil, nil) // for omitted arguments
 	c, path := current.Load(), text(args[0])
@@ -145,7 +153,8 @@ func nodeCommand(ctx context.Context, c *tidelock.Client, name, path string, arg
 		node, err := c.Get(ctx, path)
 		return []any{node.Data, node.Version}, err
 	case "set":
-		with := []tidelock.Option{guard(args[2])}
+		c, option := through(c, args[2])
+		with := []tidelock.Option{option}
 		if args[1] != nil {
 			with = append(with, tidelock.Version(args[1].(int64)))
 		}
@@ -314,7 +323,8 @@ func try(ctx context.Context, c *tidelock.Client, kind, path string, options tid
 func recipeCommand(ctx context.Context, c *tidelock.Client, name, path string, args []any) (any, error) {
 	switch name {
 	case "call":
-		return c.Call(ctx, path, args[0], guard(args[1]))
+		c, option := through(c, args[1])
+		return c.Call(ctx, path, args[0], option)
 	case "queue_add":
 		var priority tidelock.Option = omitted
 		if args[1] != nil {
