@@ -53,6 +53,7 @@
         <version>3.5.4</version>
         <configuration>
           <useModulePath>false</useModulePath>
+          <argLine>-XX:ActiveProcessorCount=4</argLine>
         </configuration>
       </plugin>
       <plugin>

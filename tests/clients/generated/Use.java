@@ -49,9 +49,12 @@ public final class Use {
     private static void sit(AwkwardClient awkward) {
         var args = new AwkwardClient.SeatArgs("/java-seat");
         failure(IllegalStateException.class, () -> awkward.seat(args.row("text")));
+        AwkwardClient guarded;
         try (var seat = awkward.seat(args.row(7), Duration.ofSeconds(10))) {
+            guarded = new AwkwardClient(seat.guarded());
             same(List.of(seat.held(), seat.fields().row(), awkward.trySeat(args).isEmpty()), List.of(true, 7L, true));
         }
+        same(failure(TidelockException.class, () -> echo(guarded)).name, "guard_failed");
         awkward.tryStand(Map.of("path", "/java-seat")).orElseThrow().close();
     }
 

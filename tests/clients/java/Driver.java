@@ -300,7 +300,8 @@ public final class Driver {
         return switch (name) {
             case "create" -> c.create(path, second, map(third));
             case "get" -> describe(c.get(path));
-            case "set" -> c.set(path, second, third == null ? Map.of() : Map.of("version", third), guard(args.get(3)));
+            case "set" -> through(c, args.get(3))
+                    .set(path, second, third == null ? Map.of() : Map.of("version", third), guard(args.get(3)));
             case "children" -> c.children(path);
             case "mirror_get" -> {
                 Mirror.Node node = mirror.get(path);
@@ -311,7 +312,7 @@ public final class Driver {
             case "mirror" -> openMirror(c, path, second, (Long) third, (Boolean) args.get(3));
             case "mirror_sizes" -> mirrorSizes(path);
             case "mirror_stats" -> mirrorStats();
-            case "call" -> c.call(path, second, guard(third));
+            case "call" -> through(c, third).call(path, second, guard(third));
             case "lock" -> keep(path, c.lock(path, ms(second)));
             case "lead" -> keep(path, c.lead(path, (String) second, ms(third)));
             case "held" -> grants.get(path).held();
@@ -545,8 +546,16 @@ public final class Driver {
         }, subscription));
     }
 
+    private static boolean isView(Object key) {
+        return key instanceof String name && name.startsWith("view:");
+    }
+
+    private Tidelock through(Tidelock c, Object key) {
+        return isView(key) ? grants.get(((String) key).substring("view:".length())).guarded() : c;
+    }
+
     private Map<String, Object> guard(Object key) {
-        return key == null ? Map.of() : key.equals("null") ? null
+        return key == null || isView(key) ? Map.of() : key.equals("null") ? null
                 : key.equals("unguarded") ? WriteOptions.unguarded() : grants.get(key).guard();
     }
 

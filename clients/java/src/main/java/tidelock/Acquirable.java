@@ -20,6 +20,7 @@ public class Acquirable<G extends Tidelock.Grant> {
 
     final Calls calls;
     final Map<String, Object> args;
+    final Copies copies = new Copies();
     /** The path for telemetry. A downgrade has the node of a grant in its arguments. */
     private final String lockPath;
     private final GrantKind kind;
@@ -45,6 +46,12 @@ public class Acquirable<G extends Tidelock.Grant> {
         return new Acquirable<>(calls, kind, function, args, hold -> new Tidelock.Grant(calls, hold));
     }
 
+    /** Returns the copy that an option has made. */
+    final <A extends Acquirable<G>> A copy(String option, A copy) {
+        copies.add(copy.copies, option);
+        return copy;
+    }
+
     /**
      * Waits without a time limit. The grant guards the calling thread's writes until it is released.
      *
@@ -62,43 +69,37 @@ public class Acquirable<G extends Tidelock.Grant> {
      * @throws TidelockException.Timeout if the wait ends first, or half a second later if no server responds
      */
     public final G acquire(Duration wait) {
-        scope().check();
-        var options = wait == null ? scope().whileBlocked() : Calls.waiting(wait);
-        return worked(required(run(calls, Request.call(function, args, options).acquiring(kind))));
+        return worked(required(run(calls, request(calls.view(), args, wait))));
     }
 
     /** {@return the grant, or nothing if the caller would have to wait for it} */
     public final Optional<G> tryAcquire() {
-        scope().check();
-        return Optional.ofNullable(run(calls, request(Values.with(args, "try", true), null))).map(this::worked);
+        return Optional.ofNullable(run(calls, request(calls.view(), Values.with(args, "try", true), null)))
+                .map(this::worked);
     }
 
     /**
      * {@return the future grant} Cancelling this future withdraws the request, as in {@link AsyncTidelock}. Cancelling
      * a future that was derived from it, for example with {@code thenApply}, does not. The grant guards no thread
-     * until {@link Tidelock.Grant#call}.
+     * until {@link Tidelock.Grant#call}, so write through {@link Tidelock.Grant#guarded}.
      */
     public final CompletableFuture<G> acquireAsync() {
-        return start(args, this::required, scope()::check);
+        return start(calls.view(), args, this::required);
     }
 
-    /** For a downgrade, which continues although another grant of the thread was lost. */
-    final CompletableFuture<G> acquireUnchecked() {
-        return start(args, this::required, () -> { });
-    }
-
-    private Scope scope() {
-        return calls.engine().threads.scope;
+    /** For a downgrade, which continues although another grant of the thread was lost, and for a worker's wait. */
+    final CompletableFuture<G> acquireUnguarded() {
+        return start(View.UNGUARDED, args, this::required);
     }
 
     final CompletableFuture<Optional<G>> tryAcquireAsync() {
-        return start(Values.with(args, "try", true), Optional::ofNullable, scope()::check);
+        return start(calls.view(), Values.with(args, "try", true), Optional::ofNullable);
     }
 
     /** Waits without a limit, in a new session if the previous one has expired. */
     final G acquireInAnySession() {
-        var patient = new Calls(calls.engine(), Calls.FOREVER, false, true, calls.prefix());
-        return required(run(patient, request(args, null)));
+        var patient = new Calls(calls.engine(), Calls.FOREVER, false, true, calls.prefix(), View.UNGUARDED);
+        return required(run(patient, request(View.UNGUARDED, args, null)));
     }
 
     private G required(G grant) {
@@ -122,13 +123,11 @@ public class Acquirable<G extends Tidelock.Grant> {
         }
     }
 
-    private <T> CompletableFuture<T> start(Map<String, Object> arguments, Function<G, T> convert, Runnable check) {
+    private <T> CompletableFuture<T> start(View view, Map<String, Object> arguments, Function<G, T> convert) {
         var wait = startWait();
         long sent = System.nanoTime();
-        var future = calls.start(() -> {
-            check.run();
-            return request(arguments, null);
-        }, reply -> convert.apply(grant(reply, sent, wait)));
+        var future = calls.start(() -> request(view, arguments, null),
+                reply -> convert.apply(grant(reply, sent, wait)));
         if (wait.isRunning()) {
             future.whenComplete((result, error) -> wait.stopWait(!Optional.empty().equals(result), error));
         }
@@ -144,12 +143,13 @@ public class Acquirable<G extends Tidelock.Grant> {
         if (!kind.is(GrantKind.Trait.SHARED)) {
             grant.hold.addWorker();
         }
-        scope().enter(grant, false);
+        Scope.enter(grant, false);
         return grant;
     }
 
-    private Request request(Map<String, Object> arguments, Duration wait) {
-        return Request.call(function, arguments, Calls.waiting(wait)).acquiring(kind);
+    private Request request(View view, Map<String, Object> arguments, Duration wait) {
+        copies.use();
+        return Request.call(function, arguments, view.acquisition(calls.engine(), Calls.waiting(wait))).acquiring(kind);
     }
 
     private static long remainingNanos(Object result) {

@@ -86,6 +86,7 @@ final class Backlog {
                 waitingCalls++;
                 return request;
             }
+            request.wasDeferred = true;
             line.deferred.add(request);
         }
         return null;

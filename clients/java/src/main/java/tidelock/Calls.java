@@ -5,9 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -19,14 +17,14 @@ import java.util.function.Supplier;
  * @param limitsWaiting whether that limit also applies to calls that wait
  * @param opensSession whether a write opens a new session after an expiry
  */
-record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean opensSession, Prefix prefix) {
+record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean opensSession, Prefix prefix, View view) {
     /** About 70 years, which is safe to add to System.nanoTime(). */
     static final long FOREVER = Long.MAX_VALUE / 4;
     /** How long the local timer lets the server report the end of a wait itself. */
     static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
-        this(engine, timeoutNanos, limitsWaiting, false, engine.settings.prefix());
+        this(engine, timeoutNanos, limitsWaiting, false, engine.settings.prefix(), View.PLAIN);
     }
 
     /** Converts a duration of any size. A negative duration means zero. */
@@ -59,6 +57,9 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
         boolean isExempt = request.mayWait && !limitsWaiting;
         request.isLimitProvisional = isExempt && request.waitMs == 0 && !request.waits;
         long limit = isExempt && !request.isLimitProvisional ? FOREVER : timeoutNanos;
+        if (request.waits && limitsWaiting && limit < TimeUnit.DAYS.toNanos(1) - GRACE_NANOS) {
+            request.announcedWaitMs = TimeUnit.NANOSECONDS.toMillis(limit + GRACE_NANOS);
+        }
         request.hasTimeLimit = limit < FOREVER || request.waitMs > 0;
         return request.waitMs == 0 ? limit : Math.min(limit, nanos(Duration.ofMillis(request.waitMs)) + GRACE_NANOS);
     }
@@ -95,26 +96,26 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
 
     private void await(Request request, Consumer<Request> submit) {
         long limit = limitOf(request);
+        if (request.isLimitProvisional) {
+            engine.requests.submit(request, limit);
+        } else {
+            submit.accept(request);
+        }
         try {
-            if (request.isLimitProvisional) {
-                engine.requests.submit(request, limit);
-                request.outcome.get();
-            } else {
-                submit.accept(request);
-                request.outcome.get(limit, TimeUnit.NANOSECONDS);
+            if (!Threads.await(request.outcome, request.isLimitProvisional ? FOREVER : limit)) {
+                engine.requests.timeOut(request);
             }
-        } catch (TimeoutException e) {
-            engine.requests.timeOut(request);
         } catch (InterruptedException e) {
             engine.requests.withdraw(request, interrupted());
             Thread.currentThread().interrupt();
-        } catch (ExecutionException e) {
-            throw (TidelockException) e.getCause();
         }
     }
 
     /** Waits for a future, ignoring interrupts. Throws its error with the caller's stack trace. */
     static <T> T resultOf(CompletableFuture<T> future) {
+        if (!future.isDone()) {
+            Threads.awaitUninterruptibly(future, FOREVER);
+        }
         try {
             return future.join();
         } catch (CompletionException e) {
@@ -142,7 +143,8 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
     private <T> CompletableFuture<T> futureOf(Request request, Meter.Stopwatch watch,
             Function<Request.Reply, T> convert) {
         var future = new CompletableFuture<T>();
-        request.outcome.whenComplete((reply, error) -> engine.threads.complete(() -> {
+        var inheritance = Scope.inheritance();
+        request.outcome.whenComplete((reply, error) -> engine.threads.complete(inheritance.apply(() -> {
             watch.stop(Telemetry.Type.REQUEST, error);
             try {
                 if (error != null) {
@@ -153,7 +155,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
             } catch (RuntimeException e) {
                 future.completeExceptionally(e);
             }
-        }));
+        })));
         future.whenComplete((value, error) -> {
             if (!request.outcome.isDone()) {
                 engine.requests.withdraw(request, TidelockException.of("cancelled", "the future was cancelled"));
@@ -162,22 +164,17 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
         return future;
     }
 
-    /** Encodes one of the application's writes, with the guards of the calling thread's grants. */
+    /** Encodes one of the application's writes, with the grants on which it depends. */
     Request write(String method, List<?> args, Map<String, Object> options) {
-        return guarded(method, options, sent -> prefix.write(method, args, sent));
-    }
-
-    private Request guarded(String method, Map<String, Object> options, Function<Map<String, Object>, Request> encode) {
-        Map<String, Object> sent = engine.threads.scope.guard(method, options);
-        Request request = encode.apply(sent);
-        request.isBare = !sent.containsKey("guard") && !options.containsKey(Scope.UNGUARDED);
-        return request;
+        boolean takesGuards = !"user.add".equals(method) && !"user.remove".equals(method);
+        return view.write(engine, options, "call".equals(method), takesGuards,
+                sent -> prefix.write(method, args, sent));
     }
 
     /** Calls a function that never waits, as one of the application's writes. The arguments have complete paths. */
     Object call(String function, Map<String, Object> args, Map<String, Object> options) {
-        return run(guarded("call", options, sent -> Request.call(function, args, prefix.guards(sent))
-                .immediate())).value();
+        return run(view.write(engine, options, false, true,
+                sent -> Request.call(function, args, prefix.guards(sent)).immediate())).value();
     }
 
     /** Calls a function that maintains or ends a grant, and so must not depend on other grants. */
@@ -187,7 +184,11 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean op
 
     /** Returns the calls of a loop, which wait without a limit and open a new session after an expiry. */
     Calls forLoop() {
-        return new Calls(engine, timeoutNanos, false, true, prefix);
+        return new Calls(engine, timeoutNanos, false, true, prefix, view);
+    }
+
+    Calls with(View other) {
+        return new Calls(engine, timeoutNanos, limitsWaiting, opensSession, prefix, other);
     }
 
     /** Runs a read-only function. It needs no session. */

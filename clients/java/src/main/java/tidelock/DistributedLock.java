@@ -28,7 +28,7 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
      */
     @CheckReturnValue
     public DistributedLock reentrant() {
-        return new DistributedLock(calls, Values.with(args, "reentrant", true));
+        return copy("reentrant", new DistributedLock(calls, Values.with(args, "reentrant", true)));
     }
 
     /**
@@ -38,7 +38,7 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
      */
     @CheckReturnValue
     public DistributedLock delay(Duration delay) {
-        return new DistributedLock(calls, Values.with(args, "delay", Calls.millis(delay)));
+        return copy("delay", new DistributedLock(calls, Values.with(args, "delay", Calls.millis(delay))));
     }
 
     /**
@@ -49,12 +49,13 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
      */
     @CheckReturnValue
     public DistributedLock maxHold(Duration time) {
-        return new DistributedLock(calls, Values.with(args, "max_hold", Calls.millis(time)));
+        return copy("maxHold", new DistributedLock(calls, Values.with(args, "max_hold", Calls.millis(time))));
     }
 
     /** {@return this lock as a java.util.concurrent.locks.Lock, which is re-entrant for each thread} */
     @CheckReturnValue
     public ThreadLock perThread() {
+        copies.use();
         return new ThreadLock(new DistributedLock(calls, Values.with(args, "reentrant", false)), false);
     }
 

@@ -8,6 +8,7 @@ public final class DistributedReadWriteLock {
 
     private final Calls calls;
     private final Map<String, Object> args;
+    private final Copies copies = new Copies();
 
     DistributedReadWriteLock(Calls calls, Map<String, Object> args) {
         this.calls = calls;
@@ -17,12 +18,15 @@ public final class DistributedReadWriteLock {
     /** {@return a lock that the holder's session can acquire again} See {@link DistributedLock#reentrant}. */
     @CheckReturnValue
     public DistributedReadWriteLock reentrant() {
-        return new DistributedReadWriteLock(calls, Values.with(args, "reentrant", true));
+        var copy = new DistributedReadWriteLock(calls, Values.with(args, "reentrant", true));
+        copies.add(copy.copies, "reentrant");
+        return copy;
     }
 
     /** {@return this lock as a java.util.concurrent.locks.ReadWriteLock, which is re-entrant for each thread} */
     @CheckReturnValue
     public ThreadLock.Pair perThread() {
+        copies.use();
         var plain = new DistributedReadWriteLock(calls, Values.with(args, "reentrant", false));
         return new ThreadLock.Pair(new ThreadLock(plain.readLock(), true), new ThreadLock(plain.writeLock(), false));
     }
@@ -38,6 +42,7 @@ public final class DistributedReadWriteLock {
     }
 
     private Acquirable<Tidelock.Grant> side(String function) {
+        copies.use();
         return Acquirable.plain(calls, GrantKind.of(RELEASE), function, args);
     }
 }

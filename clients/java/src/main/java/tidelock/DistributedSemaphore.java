@@ -21,7 +21,7 @@ public final class DistributedSemaphore extends Acquirable<Tidelock.Grant> {
      */
     @CheckReturnValue
     public DistributedSemaphore weight(long permits) {
-        return withArgument("weight", permits);
+        return copy("weight", withArgument("weight", permits));
     }
 
     /**

@@ -18,7 +18,8 @@ final class Endpoints {
     private Address last;
     private String cluster;
     private String credentials;
-    private long founding;
+    /** The cluster's ID, or 0 before the first handshake. */
+    volatile long founding;
     private long recoveries;
 
     /**

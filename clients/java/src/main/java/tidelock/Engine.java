@@ -44,6 +44,9 @@ final class Engine {
     final Watches watches = new Watches(this);
     final Cleanups cleanups = new Cleanups(this);
     final Joins joins = new Joins(this);
+    final Fence fence = new Fence(this, System.getenv("TIDELOCK_GUARDS"));
+    final Ephemerals ephemerals;
+    final Endpoints endpoints;
     final Log log;
     final Meter meter;
     final Shutdown shutdown = new Shutdown(this);
@@ -63,7 +66,6 @@ final class Engine {
     volatile String trouble = "no server has responded";
 
     private final CompletableFuture<Void> terminated = new CompletableFuture<>();
-    private final Endpoints endpoints;
     private final Nearest nearest = new Nearest(this);
     private final String clientName;
     private Endpoints.Target firstTarget;
@@ -87,6 +89,7 @@ final class Engine {
         this.settings = settings;
         log = new Log(settings.prefix());
         meter = new Meter(settings.telemetry(), settings.prefix(), log);
+        ephemerals = new Ephemerals(settings.prefix());
         sessions = new Sessions(this, settings);
         endpoints = new Endpoints(settings);
         firstTarget = endpoints.next(); // reports invalid settings to the caller
@@ -104,6 +107,10 @@ final class Engine {
             connector = Threads.start("tidelock-reader", this::connectRepeatedly);
             tick();
         }
+    }
+
+    boolean mayShareCluster(Engine other) {
+        return endpoints.founding == 0 || endpoints.founding == other.endpoints.founding;
     }
 
     static TidelockException closed() {
@@ -403,6 +410,7 @@ final class Engine {
             keepalive.tick();
         }
         requests.tick();
+        ThreadLock.releaseAbandoned(this);
         if (link != null && isIdle()) {
             drop(link, "the client was idle");
         }

@@ -1,10 +1,10 @@
 package tidelock;
 
 import java.util.Map;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 
 /**
  * Passes changes to a listener. It needs no session and continues through outages of any length.
@@ -18,6 +18,7 @@ public final class Follower implements Subscription {
     private final Engine engine;
     private final Consumer<Follower> step;
     private final Loop loop;
+    private final UnaryOperator<Runnable> inheritance = Scope.inheritance();
     /** Signals that have not been handled. Whoever raises this from 0 starts the one thread that handles them. */
     private final AtomicInteger signals = new AtomicInteger();
     private volatile Watcher watcher;
@@ -76,7 +77,7 @@ public final class Follower implements Subscription {
 
     private void signal() {
         if (!closed && signals.getAndIncrement() == 0) {
-            engine.threads.callback(this::handleSignals);
+            engine.threads.callback(inheritance.apply(this::handleSignals));
         }
     }
 
@@ -139,9 +140,9 @@ public final class Follower implements Subscription {
             pending = request;
         }
         try {
-            return request.outcome.join();
-        } catch (CompletionException e) {
-            throw request.explain(e.getCause());
+            return Calls.resultOf(request.outcome);
+        } catch (TidelockException e) {
+            throw request.explain(e);
         } finally {
             pending = null;
         }

@@ -39,11 +39,13 @@ final class Hold {
     /** Null without telemetry, and until the application has the grant. */
     volatile Meter.Stopwatch stopwatch;
     /** The unfinished calls that delete the node if they succeed. Only their results can tell a loss. */
-    int conversions;
+    volatile int conversions;
     /** The thread that runs {@link Tidelock.Grant#call}, or null. */
     final AtomicReference<Thread> runner = new AtomicReference<>();
-    /** Whether a ThreadLock, a loop or a reopening view has acquired the grant, and so deals with its loss. */
+    /** No code of the application runs under the grant, so its loss fences nothing. */
     volatile boolean isManaged;
+    /** The release was requested, so it concerns what the grant's task has started as a loss does. */
+    volatile boolean isHandedOver;
     /** The work that the grant guards. */
     final List<Scope.Entry> entries = new CopyOnWriteArrayList<>();
     /** The nodes that no server has checked yet. */
@@ -53,7 +55,6 @@ final class Hold {
 
     Hold(Request request, Map<String, Object> grant) {
         session = request.session;
-        isManaged = request.opensSession;
         path = Values.text(grant, "path");
         paths = pathsOf(grant);
         unverified = new HashSet<>(paths);
@@ -68,6 +69,16 @@ final class Hold {
     static List<String> pathsOf(Map<String, Object> grant) {
         return grant.get("paths") instanceof List<?> all && !all.isEmpty() ? all.stream().map(String::valueOf).toList()
                 : List.of(Values.text(grant, "path"));
+    }
+
+    /** Returns the grant's nodes as a client lists them in the options fence and holding. */
+    List<List<?>> entriesFor(Engine client) {
+        return paths.stream().<List<?>>map(node -> client == session.engine ? List.of(node, token)
+                : List.of(node, token, Long.toHexString(session.engine.endpoints.founding))).toList();
+    }
+
+    boolean wasGivenUp() {
+        return ended.isDone() && ended.join() == null && lateLoss == null && !isHandedOver;
     }
 
     void measure(Meter.Stopwatch held) {

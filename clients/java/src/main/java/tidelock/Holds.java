@@ -2,12 +2,11 @@ package tidelock;
 
 import java.lang.System.Logger.Level;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -20,10 +19,8 @@ final class Holds {
     private final List<Hold> unwatched = new ArrayList<>();
     /** Re-entrant acquisitions share a token. */
     private final Map<Long, List<Hold>> byToken = new HashMap<>();
-    /** Includes lost grants whose work may still be running, for as long as the application refers to them. */
-    private final Set<Hold> unreleased = Collections.newSetFromMap(new WeakHashMap<>());
-    /** The unreleased grants that were lost with their session outside a block. */
-    private final List<Hold> expired = new ArrayList<>();
+    /** The grants, held or lost, that the application has not finished with. */
+    private final Set<Hold> unreleased = new LinkedHashSet<>();
 
     Holds(Engine engine) {
         this.engine = engine;
@@ -52,7 +49,7 @@ final class Holds {
 
     List<Hold> unreleased() {
         synchronized (engine) {
-            return new ArrayList<>(unreleased);
+            return unreleased.isEmpty() ? List.of() : new ArrayList<>(unreleased);
         }
     }
 
@@ -114,11 +111,10 @@ final class Holds {
 
     /** Ends a hold whose node a call of the application has deleted or replaced. */
     void forget(Hold hold) {
-        engine.threads.scope.released(hold);
+        Scope.released(hold);
         synchronized (engine) {
             hold.releasing = true;
             unreleased.remove(hold);
-            expired.remove(hold);
             end(hold, null);
         }
     }
@@ -160,6 +156,7 @@ final class Holds {
 
     /** Handles the notification ephemeral_deleted: [session, path, token, by_owner]. */
     void deleted(List<?> params) {
+        engine.ephemerals.deleted(params.get(1));
         for (Hold hold : List.copyOf(byToken.getOrDefault(params.get(2), List.of()))) {
             boolean byOwner = Boolean.TRUE.equals(params.get(3));
             if (hold.paths.contains(params.get(1)) && !(byOwner && hold.conversions > 0)) {
@@ -181,22 +178,6 @@ final class Holds {
         return !hold.ended.isDone();
     }
 
-    void expireAll(TidelockException cause) {
-        if (engine.settings.mode() == Settings.SessionMode.CAUTIOUSLY) {
-            all().stream().filter(hold -> !hold.isManaged && hold.runner.get() == null).forEach(expired::add);
-        }
-        endAll(cause);
-    }
-
-    /** Fails a write without a guard while it may rely on a grant of an expired session. */
-    void checkReleased(Request write) {
-        if (!expired.isEmpty() && write.isBare && !write.opensSession) {
-            throw TidelockException.of("session_expired", "the lock or other grant "
-                    + engine.settings.prefix().strip(expired.get(0).path) + " was lost with its session, and this "
-                    + "write has no guard: release that grant first, or pass WriteOptions.unguarded()");
-        }
-    }
-
     void endAll(TidelockException cause) {
         all().forEach(hold -> end(hold, cause));
     }
@@ -207,6 +188,8 @@ final class Holds {
         }
         if (cause != null) {
             logLoss(hold, cause);
+        } else {
+            unreleased.remove(hold);
         }
         if (hold.timer != null) {
             hold.timer.cancel(false);
@@ -229,7 +212,6 @@ final class Holds {
             boolean wasHeld = isHeld(hold);
             TidelockException loss = hold.ended.getNow(null);
             unreleased.remove(hold);
-            expired.remove(hold);
             if (hold.releasing || !wasHeld && loss == null && hold.paths.size() == 1) {
                 return CompletableFuture.completedFuture(null);
             }

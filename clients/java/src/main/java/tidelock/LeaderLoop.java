@@ -47,7 +47,7 @@ public final class LeaderLoop implements Subscription {
         this.task = task;
         loop = new Loop(engine, "leader", (String) candidacy.args.get("path"));
         loop.onClose = this::stopCampaign;
-        thread = Threads.daemon("tidelock-leader", engine.threads.scope.inheriting(this::run));
+        thread = Threads.daemon("tidelock-leader", Scope.inheritance().apply(this::run));
     }
 
     static LeaderLoop start(Engine engine, Acquirable<Election.Term> candidacy, Task task) {
@@ -123,13 +123,13 @@ public final class LeaderLoop implements Subscription {
 
     private long lead(Election.Term won) {
         long began = System.nanoTime();
-        var block = won.scope().enter(won, true);
+        var block = Scope.enter(won, true);
         Throwable failure;
         try {
             failure = runTask(won);
             won.release();
         } finally {
-            won.scope().leave(block);
+            Scope.leave(block);
         }
         if (failure != null) {
             long pause = loop.failed("task", failure, Loop.PAUSE_NANOS_MAX);

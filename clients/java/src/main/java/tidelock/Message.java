@@ -25,7 +25,7 @@ record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
     private static final Set<String> SET_PER_COPY = Set.of("session", "seq", "ack", "guard");
 
     /** The session's options for one copy of a write. */
-    record Stamp(long session, long seq, long ack, boolean abandon, long waitMs) { }
+    record Stamp(long session, long seq, long ack, boolean abandon, long waitMs, byte[] fence) { }
 
     /** Returns the option timeout_ms, of which each copy has the remainder, or 0. */
     static long waitMs(Map<String, Object> options) {
@@ -84,6 +84,11 @@ record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
         });
     }
 
+    /** Encodes the value of a further option. */
+    byte[] encodeOption(Object value) {
+        return Values.encode(BYTES_MAX - size(), out -> out.value(value, ARGUMENT_LEVELS - 1));
+    }
+
     int size() {
         return head.length + options.length + (guard == null ? 0 : guard.length);
     }
@@ -93,13 +98,17 @@ record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
         if (stamp == null) {
             return;
         }
-        int optional = (guard == null ? 0 : 1) + (stamp.abandon ? 1 : 0) + (stamp.waitMs > 0 ? 1 : 0);
+        int optional = (guard == null ? 0 : 1) + (stamp.abandon ? 1 : 0) + (stamp.waitMs > 0 ? 1 : 0)
+                + (stamp.fence == null ? 0 : 1);
         out.packMapHeader(optionCount + 3 + optional).writePayload(options);
         out.packString("session").packLong(stamp.session);
         out.packString("seq").packLong(stamp.seq);
         out.packString("ack").packLong(stamp.ack);
         if (guard != null) {
             out.packString("guard").writePayload(guard);
+        }
+        if (stamp.fence != null) {
+            out.packString("fence").writePayload(stamp.fence);
         }
         if (stamp.waitMs > 0) {
             out.packString("timeout_ms").packLong(stamp.waitMs);

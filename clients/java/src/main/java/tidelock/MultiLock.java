@@ -19,7 +19,7 @@ public final class MultiLock extends Acquirable<Tidelock.Grant> {
      */
     @CheckReturnValue
     public MultiLock delay(Duration delay) {
-        return new MultiLock(calls, Values.with(args, "delay", Calls.millis(delay)));
+        return copy("delay", new MultiLock(calls, Values.with(args, "delay", Calls.millis(delay))));
     }
 
     /**
@@ -29,6 +29,6 @@ public final class MultiLock extends Acquirable<Tidelock.Grant> {
      */
     @CheckReturnValue
     public MultiLock maxHold(Duration time) {
-        return new MultiLock(calls, Values.with(args, "max_hold", Calls.millis(time)));
+        return copy("maxHold", new MultiLock(calls, Values.with(args, "max_hold", Calls.millis(time))));
     }
 }

@@ -49,7 +49,7 @@ public final class PartitionLoop implements Subscription {
         memberships = Acquirable.plain(calls, GrantKind.DECLARED, "partitions.join", args);
         loop = new Loop(calls.engine(), "partitions", (String) args.get("path"));
         loop.onClose = this::stop;
-        thread = Threads.daemon("tidelock-partitions", calls.engine().threads.scope.inheriting(this::run));
+        thread = Threads.daemon("tidelock-partitions", Scope.inheritance().apply(this::run));
     }
 
     static PartitionLoop start(Calls calls, Map<String, Object> args, Task task) {
@@ -129,6 +129,7 @@ public final class PartitionLoop implements Subscription {
 
     /** Runs the tasks of one membership, and leaves after they have released their partitions. */
     private void serve(Tidelock.Grant member) {
+        member.hold.isManaged = true;
         member.hold.ended.thenAccept(loss -> {
             if (loss != null) {
                 thread.interrupt();

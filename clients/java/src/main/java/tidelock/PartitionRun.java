@@ -29,7 +29,7 @@ final class PartitionRun {
                 hold -> new Partition(calls, hold, number, () -> stopping));
         attempts = new Loop(calls.engine(), "partitions", owner.loop.path);
         var start = previous == null ? CompletableFuture.completedFuture(null) : previous.finished;
-        thread = Threads.daemon("tidelock-partition-" + number, member.scope().inheriting(() -> run(start)));
+        thread = Threads.daemon("tidelock-partition-" + number, Scope.inheritance().apply(() -> run(start)));
     }
 
     private void run(CompletableFuture<?> start) {
@@ -103,10 +103,14 @@ final class PartitionRun {
         attempts.enter(Status.LoopState.ACTIVE);
         try {
             return partition.call(() -> {
-                if (isWanted()) {
-                    owner.task.run(partition);
+                try {
+                    if (isWanted()) {
+                        owner.task.run(partition);
+                    }
+                    return null;
+                } finally {
+                    partition.hold.isHandedOver = !isWanted();
                 }
-                return null;
             });
         } catch (Throwable e) {
             return e;

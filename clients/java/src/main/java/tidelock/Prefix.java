@@ -140,7 +140,7 @@ record Prefix(String root) {
     }
 
     /** Accepts every type that is sent as a string or as bytes. Returns the empty string for any other value. */
-    private static String textOf(Object value) {
+    static String textOf(Object value) {
         ByteBuffer bytes = value instanceof byte[] array ? ByteBuffer.wrap(array)
                 : value instanceof ByteBuffer buffer ? buffer.duplicate() : null;
         return bytes != null ? StandardCharsets.UTF_8.decode(bytes).toString()

@@ -124,6 +124,7 @@ public final class Registration implements Subscription {
     private long joinAndStay() throws InterruptedException {
         Map<String, Object> sent = joinArgs;
         try (var member = registry.join(sent, Acquirable::acquireInAnySession)) {
+            member.hold.isManaged = true;
             for (var latest = adopt(member, sent); latest != sent; latest = adopt(member, sent)) {
                 member.change(Values.with(Values.with(Map.of(), "data", latest.get("data")),
                         "state", latest.get("state")));

@@ -18,6 +18,7 @@ final class Request {
     final String path;
     /** The registry and the ID of a registry.join, or null. */
     final List<String> memberKey;
+    final List<Ephemerals.Change> changes;
     /** The option timeout_ms, or 0. */
     final long waitMs;
     /** Completes under the engine's lock, so application code must not depend on it directly. */
@@ -37,6 +38,14 @@ final class Request {
     boolean opensSession;
     /** Whether the application has given a write neither a guard nor the opt-out. */
     boolean isBare;
+    /** The grants for the option fence, or null if the write never has that option. */
+    List<Hold> reliesOn;
+    /** The value of that option, or null. */
+    byte[] fence;
+    /** Whether later writes may have been sent first. */
+    boolean wasDeferred;
+    /** The option timeout_ms for a limit that the client enforces, or 0. A cycle through the call is no deadlock. */
+    long announcedWaitMs;
 
     /** When the request times out, on the clock of System.nanoTime(). Valid while needsTimer is set. */
     long deadline;
@@ -90,6 +99,7 @@ final class Request {
         path = firstPath(isRecipe ? Arrays.asList(member(args, "path"), member(args, "paths")) : params, 3);
         mayWait = isWrite && isRecipe && !Boolean.TRUE.equals(member(args, "try"));
         memberKey = isWrite ? Joins.keyOf(function, path, args) : null;
+        changes = isWrite ? Ephemerals.changesOf(method, params, options) : List.of();
         waitMs = Message.waitMs(options);
         waitsSince = waitMs > 0 ? System.nanoTime() : 0;
     }
@@ -111,7 +121,8 @@ final class Request {
 
     /** Returns the option timeout_ms for a copy that is sent now, or 0. */
     long remainingWaitMs() {
-        return waitMs == 0 ? 0 : Math.max(1, waitMs - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - waitsSince));
+        return waitMs == 0 ? announcedWaitMs
+                : Math.max(1, waitMs - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - waitsSince));
     }
 
     /** Searches the first two elements of up to so many levels of lists. */

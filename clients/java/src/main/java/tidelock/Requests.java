@@ -57,8 +57,8 @@ final class Requests {
                 throw Engine.closed();
             }
             if (request.isWrite) {
-                engine.sessions.admit(request);
-                engine.holds.checkReleased(request); // admit may just have noticed the expiry
+                engine.sessions.admit(request.opensSession);
+                engine.fence.apply(request); // admit may just have noticed the expiry
                 engine.joins.begin(request);
             }
             backlogOf(request).add(request);
@@ -173,6 +173,9 @@ final class Requests {
     void drain() {
         if (engine.link != null && engine.sessions.current != null && rejected.isEmpty()) {
             for (Request write = nextWrite(); write != null; write = nextWrite()) {
+                if (write.wasDeferred && write.fence != null) {
+                    engine.fence.encode(write);
+                }
                 write.session = engine.sessions.current;
                 write.seq = write.session.nextSeq();
                 write.firstSentAt = System.nanoTime();
@@ -261,6 +264,7 @@ final class Requests {
             request.outcome.complete(new Request.Reply(result, null));
             return;
         }
+        engine.ephemerals.succeeded(request, result);
         boolean fresh = request.copies == 1 && System.nanoTime() - request.firstSentAt < FRESH_GRANT_NANOS;
         boolean isGrant = request.kind != null && request.kind.releaseOf(result.get("value")) != null;
         Hold hold = isGrant ? engine.holds.add(request, result, fresh) : null;

@@ -1,13 +1,12 @@
 package tidelock;
 
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
+import java.util.Set;
+import java.util.function.UnaryOperator;
 
 /**
- * The grants that guard each thread's writes through one client.
+ * The grants, of any client, under which each thread works. {@link Fence} covers the writes of all other threads.
  *
  * <ol>
  * <li>A blocking acquisition guards its thread until the grant is released. Any thread may release it, because
@@ -15,68 +14,81 @@ import java.util.Map;
  *     because the work may still be running.
  * <li>A block, which is {@link Tidelock.Grant#call} or a leader's task, guards its thread until it ends. Only a release
  *     on that thread lifts the guard earlier, and only if the grant was not lost.
- * <li>A loop's threads inherit the entries of the thread that starts it. After a loss, those fail for good.
+ * <li>Loops, listeners and continuations inherit the entries of the thread that starts them. An inherited entry only
+ *     adds refusals: once its grant was taken away, writes fail, except in a block that began after its end.
  * </ol>
  */
 final class Scope {
-    static final String UNGUARDED = "(unguarded)";
+    /** Null while the thread has no entry. */
+    private static final ThreadLocal<Frame> FRAME = new ThreadLocal<>();
+    private static final ThreadLocal<Hold> REPORTED_LOSS = new ThreadLocal<>();
 
-    /** Innermost last, or null. */
-    private final ThreadLocal<List<Entry>> entries = new ThreadLocal<>();
-    private final ThreadLocal<Hold> reportedLoss = new ThreadLocal<>();
+    /** A thread's entries, innermost last. A pooled thread has a new ID for each task. */
+    private record Frame(Object id, List<Entry> entries) { }
 
     /** One thread's work under one grant. */
     static final class Entry {
         final Tidelock.Grant grant;
         final Thread thread = Thread.currentThread();
         final boolean isBlock;
+        private final Object frame = FRAME.get().id;
+        /** The outer entries that do not apply while this one lasts. */
+        private volatile List<Entry> replaced = List.of();
         /** The holder has ended the grant, so only a loss still fails a write. */
-        volatile boolean isLifted;
+        private volatile boolean isLifted;
         /** The thread has moved on to the code that follows the work. */
-        volatile boolean hasEnded;
+        private volatile boolean hasEnded;
 
         private Entry(Tidelock.Grant grant, boolean isBlock) {
             this.grant = grant;
             this.isBlock = isBlock;
         }
 
-        private boolean isObsolete() {
-            return hasEnded && thread == Thread.currentThread();
+        private boolean isOwn() {
+            return frame == FRAME.get().id;
         }
 
-        /** Returns whether the grant guards the caller's writes. Fails if they must not be sent. */
-        private boolean guards() {
-            if (grant.held()) {
-                return !isLifted;
-            }
-            if (isLifted && grant.error() == null) {
-                return false;
-            }
-            throw grant.calls.engine().stopping ? Engine.closed() : TidelockException.of("guard_failed",
-                    "this thread works under a grant that has ended (" + grant.lossError().getMessage() + "). Release "
-                    + "the grant before you continue, or pass WriteOptions.unguarded() for cleanup after a loss");
+        private void end(boolean lifts) {
+            isLifted |= lifts;
+            hasEnded = true;
+            replaced = List.of();
+        }
+
+        /** A thread that drives two clients, as in a test, may take over a lock that one of them no longer has. */
+        private boolean isReplaceable(Engine engine) {
+            return hasEnded || grant.calls.engine() != engine
+                    && (grant.isReleasedHere() || !isBlock && grant.error() != null);
+        }
+
+        private boolean isTakenAway() {
+            return !grant.held() && (!isLifted || grant.error() != null || grant.hold.isHandedOver);
         }
     }
 
-    Entry enter(Tidelock.Grant grant, boolean isBlock) {
-        var entry = new Entry(grant, isBlock);
-        if (entries.get() == null) {
-            entries.set(new ArrayList<>(2));
+    private Scope() { }
+
+    static Entry enter(Tidelock.Grant grant, boolean isBlock) {
+        if (FRAME.get() == null) {
+            FRAME.set(new Frame(new Object(), new ArrayList<>(2)));
         }
-        entries.get().add(entry);
+        var entry = new Entry(grant, isBlock);
+        List<Entry> outer = FRAME.get().entries;
+        if (!outer.isEmpty()) {
+            entry.replaced = outer.stream().filter(each -> each.isReplaceable(grant.calls.engine())).toList();
+        }
+        outer.add(entry);
         grant.hold.entries.add(entry);
         return entry;
     }
 
-    void leave(Entry block) {
-        block.isLifted |= block.grant.held();
-        block.hasEnded = true;
+    static void leave(Entry block) {
+        block.end(block.grant.held() || block.grant.isReleasedHere());
         block.grant.hold.entries.remove(block);
         prune();
     }
 
     /** Records that the calling thread ends the grant. */
-    void released(Hold hold) {
+    static void released(Hold hold) {
         for (Entry entry : hold.entries) {
             if (entry.isBlock) {
                 entry.isLifted |= entry.thread == Thread.currentThread() && !entry.grant.isReleasedElsewhere();
@@ -86,94 +98,110 @@ final class Scope {
     }
 
     /** Ends the guard of a blocking acquisition, but not that of a block. */
-    void committed(Hold hold) {
+    static void committed(Hold hold) {
         for (Entry entry : hold.entries) {
-            if (!entry.isBlock && reportedLoss.get() != hold) {
-                entry.isLifted = true;
-                entry.hasEnded = true;
+            if (!entry.isBlock && REPORTED_LOSS.get() != hold) {
+                entry.end(true);
             }
         }
         prune();
     }
 
-    private List<Entry> prune() {
-        List<Entry> own = entries.get();
-        if (own != null && own.removeIf(Entry::isObsolete) && own.isEmpty()) {
-            entries.remove(); // a pooled thread must not keep the client in memory
+    /** A thread that closes a client has finished with its acquisitions, and may continue with another client. */
+    static void closed(Engine engine) {
+        prune().stream().filter(entry -> !entry.isBlock && entry.isOwn() && entry.grant.calls.engine() == engine)
+                .forEach(entry -> entry.end(false));
+        prune();
+    }
+
+    private static List<Entry> prune() {
+        Frame frame = FRAME.get();
+        if (frame == null) {
+            return List.of();
         }
-        return own == null ? List.of() : own;
+        if (frame.entries.removeIf(entry -> entry.hasEnded && entry.isOwn()) && frame.entries.isEmpty()) {
+            FRAME.remove(); // a pooled thread must not keep the client in memory
+        }
+        return frame.entries;
     }
 
     /** Runs a loss callback. */
-    void reportLoss(Hold hold, Runnable callback) {
-        reportedLoss.set(hold);
+    static void reportLoss(Hold hold, Runnable callback) {
+        REPORTED_LOSS.set(hold);
         try {
             callback.run();
         } finally {
-            reportedLoss.remove();
+            REPORTED_LOSS.remove();
         }
     }
 
     /** Returns a task for one of the client's pooled threads, whose grants must not guard the next task. */
-    Runnable isolating(Runnable task) {
+    static Runnable isolating(Runnable task) {
         return () -> {
             try {
                 task.run();
             } finally {
-                entries.remove();
+                FRAME.remove();
             }
         };
     }
 
-    /** Returns a task for a new thread, which runs under the calling thread's grants. */
-    Runnable inheriting(Runnable task) {
-        var inherited = List.copyOf(prune());
-        return () -> {
-            entries.set(new ArrayList<>(inherited));
+    /** Returns a wrapper for tasks of the client's threads, which then run under the calling thread's grants. */
+    static UnaryOperator<Runnable> inheritance() {
+        List<Entry> inherited = FRAME.get() == null ? List.of() : current(null).stream()
+                .filter(entry -> !entry.hasEnded || entry.isTakenAway()).toList();
+        return inherited.isEmpty() ? UnaryOperator.identity() : task -> () -> {
+            FRAME.set(new Frame(new Object(), new ArrayList<>(inherited)));
             task.run();
         };
     }
 
-    /** Fails if a grant of the calling thread is known to be lost. */
-    void check() {
-        prune().forEach(Entry::guards);
+    /** Returns the entries that apply to the requests of a client, or with null to those of all clients. */
+    private static List<Entry> current(Engine engine) {
+        List<Entry> all = prune();
+        if (all.size() < 2) {
+            return all;
+        }
+        var current = new ArrayList<>(all);
+        all.stream().flatMap(entry -> entry.replaced.stream())
+                .filter(outer -> engine == null ? outer.hasEnded : outer.isReplaceable(engine))
+                .forEach(current::remove);
+        return current;
     }
 
-    /**
-     * Returns the options of an unlimited wait. They tell the leader which grants stay held meanwhile: those of the
-     * thread's own blocks. The guard of the root node announces them.
-     */
-    Map<String, Object> whileBlocked() {
-        var guards = new ArrayList<Object>();
-        for (Entry entry : prune()) {
-            if (entry.isBlock && entry.thread == Thread.currentThread() && entry.guards()) {
-                entry.grant.hold.paths.forEach(path -> guards.add(new Guard(entry.grant, path)));
+    /** Fails if a grant was taken away. An acquisition is not failed by the entries that it will replace. */
+    static void check(Engine engine, boolean acquires) {
+        for (Entry entry : current(engine)) {
+            if (entry.isTakenAway() && !(acquires && entry.isReplaceable(engine))
+                    && engine.mayShareCluster(entry.grant.calls.engine())) {
+                throw refusal(engine, entry.grant);
             }
         }
-        if (guards.isEmpty()) {
-            return Map.of();
-        }
-        guards.add(0, List.of("/", 0L));
-        return Map.of("guard", guards);
     }
 
-    /** Returns the options of a write, with the guards of the calling thread's grants. */
-    Map<String, Object> guard(String method, Map<String, Object> options) {
-        if (options.containsKey(UNGUARDED)) {
-            var others = new LinkedHashMap<>(options);
-            others.remove(UNGUARDED);
-            return others;
-        }
-        if (entries.get() == null) {
-            return options;
-        }
-        var guards = new LinkedHashSet<>(Prefix.listOf(options.get("guard")));
-        for (Entry entry : prune()) {
-            if (entry.guards()) {
-                entry.grant.hold.paths.forEach(path -> guards.add(new Guard(entry.grant, path)));
+    /** Returns the entries on which a request depends. */
+    static List<Entry> active(Engine engine) {
+        return FRAME.get() == null ? List.of() : current(engine).stream()
+                .filter(entry -> !entry.isLifted && engine.mayShareCluster(entry.grant.calls.engine())).toList();
+    }
+
+    static TidelockException refusal(Engine engine, Tidelock.Grant grant) {
+        return engine.stopping ? Engine.closed() : TidelockException.of("guard_failed", "this call runs under a grant "
+                + "that has ended (" + grant.lossError().getMessage() + "). For cleanup after a loss, pass "
+                + "WriteOptions.unguarded()");
+    }
+
+    /** Adds the guards of the thread's own grants of this client, and returns the other grants. */
+    static List<Hold> addGuards(Engine engine, List<Entry> entries, Set<Object> guards) {
+        var others = new ArrayList<Hold>();
+        Frame frame = FRAME.get(); // null if another thread has just released the last grant
+        for (Entry entry : entries) {
+            if ((frame == null || entry.isOwn()) && entry.grant.calls.engine() == engine) {
+                guards.addAll(entry.grant.guards());
+            } else {
+                others.add(entry.grant.hold);
             }
         }
-        boolean takesGuards = !"user.add".equals(method) && !"user.remove".equals(method);
-        return guards.isEmpty() || !takesGuards ? options : Values.with(options, "guard", List.copyOf(guards));
+        return others;
     }
 }

@@ -15,6 +15,7 @@ final class Session {
     private static final int ACK_EXCEPT_MAX = 8192;
     private static final long ACK_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+    final Engine engine;
     final long id;
     final Object secret;
     final long timeoutNanos;
@@ -22,7 +23,6 @@ final class Session {
     volatile long renewedAt;
     long newestAnswered;
 
-    private final Engine engine;
     private final TreeSet<Long> unanswered = new TreeSet<>();
     private long lastSeq;
     private long unacknowledgedBytes;
@@ -50,7 +50,8 @@ final class Session {
         if (oldest > newestAnswered) {
             unacknowledgedBytes = 0;
         }
-        return new Message.Stamp(id, write.seq, oldest - 1, write.abandonedFor != null, write.remainingWaitMs());
+        return new Message.Stamp(id, write.seq, oldest - 1, write.abandonedFor != null, write.remainingWaitMs(),
+                write.fence);
     }
 
     void answered(long seq, int resultBytes) {

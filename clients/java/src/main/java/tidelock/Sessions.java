@@ -54,11 +54,11 @@ final class Sessions {
         }
     }
 
-    /** Fails unless the write will have a session. */
-    void admit(Request write) {
+    /** Fails unless a write will have a session. */
+    void admit(boolean opensSession) {
         checkEnabled();
         checkDeadline();
-        wanted |= current == null && write.opensSession;
+        wanted |= current == null && opensSession;
         if (current == null && !wanted) {
             throw expiry.copy();
         }
@@ -211,7 +211,8 @@ final class Sessions {
         if (engine.keepalive != null) {
             engine.keepalive.closeAuxiliary();
         }
-        engine.holds.expireAll(expiry);
+        engine.ephemerals.expire();
+        engine.holds.endAll(expiry);
         engine.requests.failWrites(expiry);
         publish(SessionEvent.EXPIRED);
         openIfWanted();

@@ -18,11 +18,11 @@ record Settings(String servers, String access, String tls, String defaultServers
         Telemetry telemetry) {
     private static final int NAME_LENGTH_MAX = 63;
 
-    /** When the client opens sessions. CAUTIOUSLY also enables {@link Holds#checkReleased}. */
-    enum SessionMode { NEVER, ONCE, CAUTIOUSLY, AFTER_EACH_EXPIRY }
+    /** When the client opens sessions. */
+    enum SessionMode { NEVER, ONCE, AFTER_EACH_EXPIRY }
 
     boolean reopens() {
-        return mode == SessionMode.CAUTIOUSLY || mode == SessionMode.AFTER_EACH_EXPIRY;
+        return mode == SessionMode.AFTER_EACH_EXPIRY;
     }
 
     /** Returns an environment variable without the quotes that an environment file can leave around it, or null. */

@@ -29,6 +29,7 @@ final class Shutdown {
 
     void run() {
         callers.add(Thread.currentThread());
+        Scope.closed(engine);
         if (stopWork()) {
             Threads.start("tidelock-close", this::finish);
         }

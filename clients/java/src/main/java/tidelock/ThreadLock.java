@@ -13,7 +13,8 @@ import java.util.function.Supplier;
  * the same lock.
  *
  * <p>Unlike a local lock, it can be lost. Locking it again then throws {@link TidelockException.LockLost}, and so does
- * the last {@link #unlock}. The thread's writes fail after a loss, and {@link #grant} signals it.
+ * the last {@link #unlock}. The thread's writes fail after a loss, and {@link #grant} signals it. If the
+ * thread ends without unlocking, the client logs a warning and releases the lock.
  */
 public final class ThreadLock implements Lock {
     private final Acquirable<Tidelock.Grant> source;
@@ -32,7 +33,7 @@ public final class ThreadLock implements Lock {
 
     record Owner(Thread thread, String path) { }
 
-    /** What one thread holds at one path. Only that thread uses it. */
+    /** What one thread holds at one path. Only that thread uses it, for as long as it is alive. */
     static final class Entries {
         private Tidelock.Grant grant;
         private int shared;
@@ -44,6 +45,19 @@ public final class ThreadLock implements Lock {
         this.isShared = isShared;
         engine = source.calls.engine();
         path = (String) source.args.get("path");
+    }
+
+    /** Releases the locks of threads that have ended, which nothing else could unlock. */
+    static void releaseAbandoned(Engine engine) {
+        engine.threadLocks.forEach((owner, entries) -> {
+            if (!owner.thread.isAlive()) {
+                engine.threadLocks.remove(owner);
+                Hold hold = entries.grant.hold;
+                engine.holds.lose(hold, TidelockException.of("no_node",
+                        "the thread " + owner.thread.getName() + " has ended without unlocking it"));
+                engine.holds.release(hold, hold.release, false);
+            }
+        });
     }
 
     private Owner caller() {
@@ -102,7 +116,6 @@ public final class ThreadLock implements Lock {
             if (entries.grant == null) {
                 return false;
             }
-            entries.grant.hold.isManaged = true;
             engine.threadLocks.put(caller(), entries);
         } else if (!entries.grant.held()) {
             throw entries.grant.lossError();
@@ -168,8 +181,7 @@ public final class ThreadLock implements Lock {
                 "rwlock.downgrade", write.hold.releaseArgs, hold -> new Tidelock.Grant(calls, hold), path);
         engine.holds.convert(write.hold, () -> {
             try {
-                entries.grant = read.worked(Calls.resultOf(read.acquireUnchecked()));
-                entries.grant.hold.isManaged = true;
+                entries.grant = read.worked(Calls.resultOf(read.acquireUnguarded()));
             } catch (TidelockException e) {
                 engine.holds.lose(write.hold, e);
                 throw write.lossError();

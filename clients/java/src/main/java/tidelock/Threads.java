@@ -2,10 +2,13 @@ package tidelock;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.ForkJoinWorkerThread;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -19,7 +22,6 @@ import java.util.function.BooleanSupplier;
 final class Threads {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    final Scope scope = new Scope();
     private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1,
             task -> daemon("tidelock-timer", task), new ThreadPoolExecutor.DiscardPolicy());
     private final ExecutorService callbacks = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 1, TimeUnit.SECONDS,
@@ -60,7 +62,7 @@ final class Threads {
 
     /** Runs application code at once, independently of all other callbacks. */
     void callback(Runnable task) {
-        callbacks.execute(scope.isolating(task));
+        callbacks.execute(Scope.isolating(task));
     }
 
     /** Completes an application's future, which runs its continuations. */
@@ -70,7 +72,7 @@ final class Threads {
             return;
         }
         try {
-            completions.execute(scope.isolating(task));
+            completions.execute(Scope.isolating(task));
         } catch (RejectedExecutionException closed) {
             callback(task);
         }
@@ -153,9 +155,7 @@ final class Threads {
         boolean interrupted = false;
         for (boolean waiting = true; waiting;) {
             try {
-                future.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
-                waiting = false;
-            } catch (ExecutionException | TimeoutException e) {
+                await(future, deadline - System.nanoTime());
                 waiting = false;
             } catch (InterruptedException e) {
                 interrupted = true;
@@ -163,6 +163,53 @@ final class Threads {
         }
         if (interrupted) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    /**
+     * Returns whether the future has completed in time. Every wait for a future goes through here: on a thread of a
+     * ForkJoinPool, the future's own get and join run other queued tasks, which would then share the thread's locks.
+     */
+    static boolean await(CompletableFuture<?> future, long nanos) throws InterruptedException {
+        if (!future.isDone() && Thread.currentThread() instanceof ForkJoinWorkerThread) {
+            new PoolWait(future, nanos).run();
+            return future.isDone();
+        }
+        try {
+            future.get(nanos, TimeUnit.NANOSECONDS);
+            return true;
+        } catch (ExecutionException | CancellationException | TimeoutException e) {
+            return future.isDone();
+        }
+    }
+
+    /** Blocks a thread of a ForkJoinPool, which may start a spare thread meanwhile. */
+    private static final class PoolWait implements ForkJoinPool.ManagedBlocker {
+        private final CountDownLatch done = new CountDownLatch(1);
+        private final long deadline;
+
+        PoolWait(CompletableFuture<?> future, long nanos) {
+            deadline = System.nanoTime() + nanos;
+            future.whenComplete((result, error) -> done.countDown());
+        }
+
+        void run() throws InterruptedException {
+            try {
+                ForkJoinPool.managedBlock(this);
+            } catch (RejectedExecutionException noSpareThread) {
+                block();
+            }
+        }
+
+        @Override
+        public boolean block() throws InterruptedException {
+            done.await(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+            return true;
+        }
+
+        @Override
+        public boolean isReleasable() {
+            return done.getCount() == 0;
         }
     }
 }

@@ -33,7 +33,8 @@ import org.msgpack.core.buffer.InputStreamBufferInput;
  * }</pre>
  *
  * <p>A thread that has acquired a grant with a blocking method works under that grant until it is released. The
- * thread's writes through this client fail with {@code guard_failed} if the grant is lost.
+ * thread's writes fail with {@code guard_failed} if the grant is lost. Until a lost grant is released, so do the
+ * client's writes on all threads that work under no other grant. Give tasks and callbacks {@link Grant#guarded}.
  *
  * <p>The client keeps its session alive on any server that it can reach. Each write is applied once, even if a
  * connection or a server fails, and each read sees every write that completed before it.
@@ -112,11 +113,25 @@ public final class Tidelock implements AutoCloseable {
         }
 
         /**
-         * {@return the option that makes a write fail with {@code guard_failed} unless this grant is still held} Only
-         * other threads and other clients need it, and grants from {@link Acquirable#acquireAsync}.
+         * {@return a view of the client whose writes and recipe calls carry this grant's guard, on any thread} They
+         * fail with {@code guard_failed} once the grant is lost or released, and no other grant affects them. Closing
+         * the view has no effect.
+         */
+        @CheckReturnValue
+        public final Tidelock guarded() {
+            return new Tidelock(calls.with(new View(this, false)), true);
+        }
+
+        /**
+         * {@return the option that makes a write fail with {@code guard_failed} unless this grant is still held} It
+         * also works for the writes of another client.
          */
         public final Map<String, Object> guard() {
-            return Map.of("guard", hold.paths.stream().map(node -> new Guard(this, node)).toList());
+            return Map.of("guard", guards());
+        }
+
+        final List<Guard> guards() {
+            return hold.paths.stream().map(node -> new Guard(this, node)).toList();
         }
 
         /** {@return the whole result of the function that granted it, with the recipe's own fields} */
@@ -139,7 +154,7 @@ public final class Tidelock implements AutoCloseable {
             hold.addWorker();
             hold.ended.thenAccept(cause -> {
                 if (cause != null) {
-                    calls.engine().threads.callback(() -> scope().reportLoss(hold, callback));
+                    calls.engine().threads.callback(() -> Scope.reportLoss(hold, callback));
                 }
             });
         }
@@ -219,23 +234,23 @@ public final class Tidelock implements AutoCloseable {
             release();
         }
 
-        final Scope scope() {
-            return calls.engine().threads.scope;
-        }
-
         /** Runs code that ends by releasing the grant, unless it is nested in such code. */
         final <T> T inBlock(Callable<T> code) throws Exception {
-            var block = scope().enter(this, true);
+            var block = Scope.enter(this, true);
             try {
                 return code.call();
             } finally {
-                scope().leave(block);
+                Scope.leave(block);
             }
         }
 
         /** Whether the grant was lost, or released by another thread than the caller. */
         private boolean wasTakenAway() {
             return error() != null || isReleasedElsewhere();
+        }
+
+        final boolean isReleasedHere() {
+            return releaser.get() == Thread.currentThread();
         }
 
         final boolean isReleasedElsewhere() {
@@ -316,7 +331,7 @@ public final class Tidelock implements AutoCloseable {
         }
 
         final CompletableFuture<Object> startRelease(Ending how, boolean isUnused) {
-            scope().released(hold);
+            Scope.released(hold);
             return calls.engine().holds.release(hold, how, isUnused);
         }
 
@@ -328,11 +343,11 @@ public final class Tidelock implements AutoCloseable {
          */
         @Override
         public final void close() {
-            if (releaser.get() != Thread.currentThread()) {
+            if (!isReleasedHere()) {
                 endBlock(false);
                 checked(null);
             } else {
-                scope().released(hold); // a failed commit has kept the guard
+                Scope.released(hold); // a failed commit has kept the guard
             }
         }
 
@@ -394,8 +409,31 @@ public final class Tidelock implements AutoCloseable {
         return view(calls.timeoutNanos(), calls.limitsWaiting(), true, calls.prefix());
     }
 
+    /**
+     * {@return a view of this client in which every call has {@link WriteOptions#unguarded}} Use it for an acquisition
+     * that the thread's grants do not wait for, which is then no part of a deadlock. Closing the view has no effect.
+     */
+    @CheckReturnValue
+    public Tidelock unguarded() {
+        return new Tidelock(calls.with(View.UNGUARDED), true);
+    }
+
     private Tidelock view(long timeoutNanos, boolean limitsWaiting, boolean opensSession, Prefix prefix) {
-        return new Tidelock(new Calls(calls.engine(), timeoutNanos, limitsWaiting, opensSession, prefix), true);
+        return new Tidelock(new Calls(calls.engine(), timeoutNanos, limitsWaiting, opensSession, prefix, calls.view()),
+                true);
+    }
+
+    /**
+     * Opens a new session if the last one has expired, and acknowledges the loss of its ephemeral nodes. Until then, or
+     * until those nodes are created again, writes without a guard fail with {@code session_expired}. This method does
+     * not block: later writes wait for the session.
+     */
+    public void openSession() {
+        synchronized (calls.engine()) {
+            calls.engine().activate();
+            calls.engine().sessions.admit(true);
+            calls.engine().ephemerals.acknowledge();
+        }
     }
 
     /**

@@ -3,9 +3,7 @@ package tidelock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
 /**
@@ -28,7 +26,7 @@ public final class TidelockBuilder {
     private Duration session = Duration.ofSeconds(10);
     private Duration connectTimeout = Duration.ofSeconds(10);
     private Duration timeout;
-    private Settings.SessionMode mode = Settings.SessionMode.CAUTIOUSLY;
+    private Settings.SessionMode mode = Settings.SessionMode.AFTER_EACH_EXPIRY;
     private boolean ignoreDistance = !Settings.first(Settings.variable("TIDELOCK_IGNORE_DISTANCE"), "0").equals("0");
 
     TidelockBuilder() { }
@@ -150,8 +148,7 @@ public final class TidelockBuilder {
     }
 
     /**
-     * Opens a new session whenever one has expired, and lets writes use it at once. By default, writes without a guard
-     * fail with {@code session_expired} until the lost grants that have no block are released.
+     * Opens a new session whenever one has expired, which is the default.
      *
      * @return this builder
      * @see Tidelock#onSessionEvent
@@ -254,15 +251,14 @@ public final class TidelockBuilder {
         engine.activate();
         TidelockException failure;
         try {
-            engine.started.get(limit, TimeUnit.NANOSECONDS);
-            return new Calls(engine, timeoutNanos, false);
-        } catch (ExecutionException e) {
-            failure = ((TidelockException) e.getCause()).copy();
-        } catch (TimeoutException e) {
-            if (!needsServer) {
-                return new Calls(engine, timeoutNanos, false);
+            if (Threads.await(engine.started, limit)) {
+                Calls.resultOf(engine.started);
+            } else if (needsServer) {
+                throw TidelockException.of("unreachable", engine.trouble);
             }
-            failure = TidelockException.of("unreachable", engine.trouble);
+            return new Calls(engine, timeoutNanos, false);
+        } catch (TidelockException e) {
+            failure = e;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             failure = Calls.interrupted();

@@ -130,10 +130,10 @@ public final class Transaction {
         }
         long deadline = System.nanoTime() + calls.timeoutNanos();
         var all = new ArrayList<>(guards);
-        grant.hold.paths.forEach(path -> all.add(new Guard(grant, path)));
+        all.addAll(grant.guards());
         try {
             var reply = calls.run(request(all), grant::submitLastWrite);
-            grant.scope().committed(grant.hold);
+            Scope.committed(grant.hold);
             return resultsOf(reply);
         } finally {
             grant.releaseAfterLastWrite(deadline - System.nanoTime());

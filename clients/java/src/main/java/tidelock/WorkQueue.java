@@ -17,6 +17,7 @@ public final class WorkQueue {
     private final Map<String, Object> at;
     /** The arguments of {@code queue.add} that apply to every item. */
     private final Map<String, Object> itemArgs;
+    private final Copies copies = new Copies();
 
     /**
      * An item that has used up its attempts.
@@ -128,7 +129,7 @@ public final class WorkQueue {
         /** Gives the item back, and fails, if another grant of the thread was lost during the wait for it. */
         void checkEnclosing() {
             try {
-                scope().check();
+                calls.view().check(calls.engine());
             } catch (TidelockException e) {
                 releaseUnused();
                 throw e;
@@ -194,7 +195,7 @@ public final class WorkQueue {
      */
     @CheckReturnValue
     public WorkQueue delay(Duration delay) {
-        return new WorkQueue(calls, at, Values.with(itemArgs, "delay", Calls.millis(delay)));
+        return copy("delay", "delay", Calls.millis(delay));
     }
 
     /**
@@ -204,7 +205,7 @@ public final class WorkQueue {
      */
     @CheckReturnValue
     public WorkQueue maxAttempts(int attempts) {
-        return new WorkQueue(calls, at, Values.with(itemArgs, "max_attempts", attempts));
+        return copy("maxAttempts", "max_attempts", attempts);
     }
 
     /**
@@ -214,7 +215,18 @@ public final class WorkQueue {
      */
     @CheckReturnValue
     public WorkQueue priority(int priority) {
-        return new WorkQueue(calls, at, Values.with(itemArgs, "priority", priority));
+        return copy("priority", "priority", priority);
+    }
+
+    private WorkQueue copy(String option, String argument, Object value) {
+        var copy = new WorkQueue(calls, at, Values.with(itemArgs, argument, value));
+        copies.add(copy.copies, option);
+        return copy;
+    }
+
+    private Map<String, Object> item(Object data) {
+        copies.use();
+        return Values.with(itemArgs, "value", data);
     }
 
     /**
@@ -231,7 +243,7 @@ public final class WorkQueue {
         if (id == null) {
             throw Values.rejected("the ID of a queue item must not be null");
         }
-        var args = Values.with(Values.with(itemArgs, "id", id), "value", data);
+        var args = Values.with(item(data), "id", id);
         return Values.flag(calls.call("queue.add", args, WriteOptions.merge(guards)), "added");
     }
 
@@ -281,7 +293,7 @@ public final class WorkQueue {
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final void add(Object data, Map<String, Object>... guards) {
-        calls.call("queue.add", Values.with(itemArgs, "value", data), WriteOptions.merge(guards));
+        calls.call("queue.add", item(data), WriteOptions.merge(guards));
     }
 
     /**
@@ -294,8 +306,7 @@ public final class WorkQueue {
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final void add(Object data, int priority, Map<String, Object>... guards) {
-        calls.call("queue.add", Values.with(Values.with(itemArgs, "value", data), "priority", priority),
-                WriteOptions.merge(guards));
+        calls.call("queue.add", Values.with(item(data), "priority", priority), WriteOptions.merge(guards));
     }
 
     /** {@return the source of claims, for items that must survive the failure of their consumer} */
@@ -377,7 +388,7 @@ public final class WorkQueue {
 
     /** Returns false only if the item has certainly stayed in the queue. */
     private boolean remove(Claim claim, long limitNanos) {
-        claim.scope().released(claim.hold);
+        Scope.released(claim.hold);
         claim.checkEnclosing();
         try {
             return claim.finish(Math.min(limitNanos, calls.timeoutNanos()));

@@ -102,7 +102,7 @@ public final class Worker implements Subscription {
         loop = new Loop(engine, "worker", (String) claims.args.get("path"));
         loop.onClose = () -> stopped.complete(null);
         while (threads.size() < options.concurrency) {
-            threads.add(Threads.daemon("tidelock-worker", engine.threads.scope.inheriting(this::run)));
+            threads.add(Threads.daemon("tidelock-worker", Scope.inheritance().apply(this::run)));
         }
     }
 
@@ -180,7 +180,8 @@ public final class Worker implements Subscription {
 
     /** Returns null after a stop or a temporary failure. */
     private WorkQueue.Claim next() {
-        var waiting = claims.acquireAsync();
+        claims.calls.view().check(engine);
+        var waiting = claims.acquireUnguarded();
         waitingClaims.add(waiting);
         try {
             if (stopped.isDone()) {

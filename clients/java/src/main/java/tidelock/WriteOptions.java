@@ -57,11 +57,11 @@ public final class WriteOptions {
     }
 
     /**
-     * {@return the option that drops the guards of the calling thread's grants} Use it for cleanup that must also
-     * happen after a loss. Explicit guards still apply.
+     * {@return the option that exempts a write from the grants of its thread or view, and from the client's losses}
+     * Use it for cleanup that must also happen after a loss. Explicit guards still apply.
      */
     public static Map<String, Object> unguarded() {
-        return Map.of(Scope.UNGUARDED, true);
+        return Map.of(View.OPT_OUT, true);
     }
 
     static TidelockException missingGuard() {

@@ -125,7 +125,7 @@ class GrantTest {
     @Test
     void waitersBeyondTheServersLimitBlockNothing(Tidelock client) throws InterruptedException {
         var lock = client.lock("/crowded");
-        var waiters = Stream.generate(client.mutex("/crowded")::acquireAsync).limit(4200).toList();
+        var waiters = Stream.generate(client.unguarded().mutex("/crowded")::acquireAsync).limit(4200).toList();
         client.lock("/uncrowded").close();
         assertEquals(4000, waiting(client, "lock", "/crowded"));
         lock.close();

@@ -76,7 +76,7 @@ class LifecycleTest {
             assertFails("timeout", () -> relay.client.withTimeout(Duration.ofMillis(100)).transaction().guard(locks)
                     .create("/transfer", "").commit());
             relay.resume();
-            relay.client.create("/after-transfer", "");
+            relay.client.create("/after-transfer", "", WriteOptions.unguarded());
             assertTrue(other.find("/transfer").isEmpty());
         }
     }

@@ -25,7 +25,7 @@ class ScopeTest {
     static void shareOneServer(TestServer shared) { }
 
     private static void revoke(Tidelock other, Tidelock.Grant grant) {
-        other.delete(grant.path);
+        other.delete(grant.path, WriteOptions.unguarded());
         grant.lost().join();
     }
 
@@ -39,7 +39,7 @@ class ScopeTest {
                 () -> client.counter("/x").compareAndSet(0, 1), () -> client.queue("/x").add(""),
                 () -> client.queue("/x").poll(), () -> client.tryLock("/x"));
         writes.forEach(write -> assertFails("guard_failed", write::run));
-        other.create("/by-another-client", "");
+        assertFails("guard_failed", () -> other.create("/by-another-client", ""));
         client.create("/cleanup", "", WriteOptions.unguarded());
         client.transaction().unguarded().delete("/cleanup").commit();
         assertFails("lock_lost", lock::close);
@@ -77,6 +77,19 @@ class ScopeTest {
     @Test
     void aBlockThatRequestsItsOwnLockGetsADeadlock(Tidelock client) {
         assertFails("deadlock", () -> client.lock("/twice").call(() -> client.lock("/twice")));
+    }
+
+    @Test
+    void aTryBlockAndAThreadLockAreLinksOfADeadlock(Tidelock client, Tidelock other) {
+        CompletableFuture<Tidelock.Grant> detached;
+        try (var lock = client.lock("/cycle")) {
+            detached = client.unguarded().mutex("/cycle").acquireAsync();
+            assertFails("deadlock", client.mutex("/cycle").perThread()::lock);
+            assertFails("deadlock", () -> other.lock("/cycle"));
+            assertFails("timeout", () -> client.withTimeout(Duration.ofSeconds(3)).lock("/cycle"));
+            assertTrue(lock.held());
+        }
+        detached.join().close();
     }
 
     @Test
@@ -121,6 +134,7 @@ class ScopeTest {
         Support.eventually(() -> other.query("queue.state", Map.of("path", "/enclosed")) instanceof Map<?, ?> state
                 && state.get("waiting").equals(1L));
         revoke(other, lock);
+        lock.release();
         other.queue("/enclosed").maxAttempts(1).add("item");
         assertFails("guard_failed", worker::await);
         assertEquals(1, other.queue("/enclosed").claims().acquire().attempts());

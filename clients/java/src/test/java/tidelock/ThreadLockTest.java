@@ -10,9 +10,11 @@ import static tidelock.Support.waiting;
 
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -51,6 +53,46 @@ class ThreadLockTest {
         lock.unlock();
         assertTrue(isFree(lock));
         assertThrows(IllegalMonitorStateException.class, lock::unlock);
+    }
+
+    @Test
+    void aWaitingThreadOfAForkJoinPoolRunsNoOtherTask(Tidelock client) {
+        assertTrue(ForkJoinPool.getCommonPoolParallelism() > 1, "runAsync does not use the common pool");
+        var lock = client.mutex("/pooled").perThread();
+        var isWaiting = ThreadLocal.withInitial(() -> false);
+        for (int round = 0; round < 20; round++) {
+            assertFalse(CompletableFuture.supplyAsync(() -> {
+                var queued = Stream.generate(() -> CompletableFuture.supplyAsync(isWaiting::get)).limit(8).toList();
+                isWaiting.set(true);
+                lock.lock();
+                client.counter("/deposits").add(1);
+                lock.unlock();
+                isWaiting.set(false);
+                return queued;
+            }).join().stream().anyMatch(CompletableFuture::join));
+        }
+    }
+
+    @Test
+    void theLockOfAThreadThatHasEndedIsReleased(Tidelock client) throws InterruptedException {
+        var lock = client.mutex("/abandoned").perThread();
+        Threads.start("forgetful", lock::lock).join();
+        assertTrue(lock.tryLock(30, TimeUnit.SECONDS));
+        lock.unlock();
+        client.create("/after-the-abandoned", "");
+    }
+
+    @Test
+    void anOptionWhoseResultIsDroppedFailsTheNextUse(Tidelock client) {
+        var mutex = client.mutex("/dropped");
+        mutex.maxHold(Support.PATIENCE).acquire().close();
+        mutex.acquire().close();
+        mutex.maxHold(Support.PATIENCE);
+        assertTrue(assertFails("bad_option", mutex::acquire).getMessage().contains("maxHold"));
+        assertFails("bad_option", mutex::perThread);
+        var queue = client.queue("/dropped-queue");
+        queue.maxAttempts(1);
+        assertFails("bad_option", () -> queue.add("item"));
     }
 
     @Test

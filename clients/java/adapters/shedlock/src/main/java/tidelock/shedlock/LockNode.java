@@ -99,7 +99,7 @@ final class LockNode {
     }
 
     private boolean replaceChild(Instant until) {
-        var change = client.transaction().unguarded().delete(child);
+        var change = client.transaction().delete(child);
         boolean remains = until.isAfter(ClockProvider.now());
         (remains ? withChild(change, until) : change).commit();
         return remains;

@@ -80,7 +80,7 @@ public final class TidelockLockProvider implements ExtensibleLockProvider, AutoC
 
     private TidelockLockProvider(Tidelock client, String directory, boolean isOwned) {
         this.owned = isOwned ? client : null;
-        this.client = client.reopening();
+        this.client = client.reopening().unguarded(); // these locks do not depend on the client's grants
         this.directory = directory.endsWith("/") ? directory : directory + "/";
     }
 
