@@ -53,6 +53,7 @@ func TestAPrefixAppliesToGrantsAndGuards(t *testing.T) {
 	equal(t, must(c.Query(ctx, "counter.get", tidelock.Map{"path": c.FullPath("/n")})).(tidelock.Map)["value"], any(int64(2)))
 	expect(t, c.Delete(ctx, lock.Path), nil)
 	eventually(t, "the lock has ended", func() bool { return !lock.Held() })
+	expect(t, lock.Release(), nil)
 
 	rw := c.RWMutex("/rw")
 	read := must(rw.Downgrade(ctx, must(rw.Upgrade(ctx, must(rw.RLock(ctx))))))

@@ -71,10 +71,6 @@ func readRecipes(directory fs.FS) ([]any, error) {
 func (c *Client) awaitPlan(ctx context.Context, files []any, verify bool) (Map, error) {
 	for {
 		plan, err := c.sendRead(ctx, "recipe.plan", files, Map{"verify": verify})
-		if Name(err) == "unknown_method" {
-			return nil, newError("unknown_method", "storing recipes needs servers of release 0.5.0 or later: "+
-				"upgrade the servers, or use `tidelock recipe put`")
-		}
 		if len(asList(plan["migrating"])) == 0 {
 			return plan, err
 		}

@@ -11,8 +11,8 @@ import time
 from pathlib import Path
 from typing import Iterator
 
-from toolchain import (CACHE, HERE, JAVA, JAVAC, REPOSITORY, ROOT, application_path, execute, jars,
-                       joined)
+from toolchain import (CACHE, HERE, JAVA, JAVAC, QUICK, REPOSITORY, ROOT, application_path, execute,
+                       jars, joined)
 
 BIN = Path(os.environ["TIDELOCK_BUILD"]) / "bin"
 IMPORTS = "".join("import %s;\n" % name for name in (
@@ -75,6 +75,7 @@ def check_package() -> None:
     """Runs the page's sh blocks with its pom.xml and its first program, against a clone of HEAD."""
     tap = Tap(5)
     install, build, test = blocks("sh")
+    os.environ["JAVA_TOOL_OPTIONS"] = " ".join(QUICK)  # for the JVMs of the page and of Surefire
     installed = REPOSITORY / "tidelock"
     shutil.rmtree(installed, ignore_errors=True)
     with workspace() as directory:

@@ -63,12 +63,7 @@ final class Deployment {
     }
 
     private Map<String, Object> plan(boolean verify) {
-        try {
-            return client.read("recipe.plan", files, Map.of("verify", verify));
-        } catch (TidelockException e) {
-            throw !e.name.equals("unknown_method") ? e : TidelockException.of(e.name, "storing recipes needs servers "
-                    + "of release 0.5.0 or later: upgrade the servers, or use `tidelock recipe put`");
-        }
+        return client.read("recipe.plan", files, Map.of("verify", verify));
     }
 
     /** Returns the first plan in which no migration is running. */
