@@ -25,6 +25,7 @@ struct account {
     bool is_paused;
     int64_t balance_bytes;
     uint64_t refills; /* that the balance includes */
+    uint64_t refills_at_creation;
 };
 
 struct run_queue {
@@ -48,7 +49,10 @@ struct scheduler {
         uint64_t id, until_us;
     } active[2]; /* the two users who had work last, the latest first */
     enum { GATE_OPEN, GATE_LIMITED, GATE_SHUT } gate;
+    bool has_opened; /* since the last refill, although it may be closed again */
     uint64_t refills;
+    uint64_t
+        new_accounts_bytes; /* changed by the accounts that are newer than the last refill */
 };
 
 /* --- accounts --- */
@@ -56,10 +60,12 @@ struct scheduler {
 static struct account *account_new(struct scheduler *s, uint64_t id, uint64_t hash)
 {
     struct account *a = mem_alloc(sizeof *a);
+    const bool has_balance = s->new_accounts_bytes < WRITE_BALANCE_BYTES;
 
     *a = (struct account){ .id = id,
-                           .balance_bytes = WRITE_BALANCE_BYTES,
-                           .refills = s->refills };
+                           .balance_bytes = has_balance ? WRITE_BALANCE_BYTES : 0,
+                           .refills = s->refills,
+                           .refills_at_creation = s->refills };
     for (struct turn *t = a->turns; t < a->turns + STAGES; t++) {
         list_init(&t->link);
         list_init(&t->sources);
@@ -177,8 +183,16 @@ static bool must_pause(struct scheduler *s, const struct turn *t)
 
 /* --- the write gate --- */
 
+static void refill(struct scheduler *s)
+{
+    s->refills++;
+    s->new_accounts_bytes = 0;
+    s->has_opened = false;
+}
+
 void scheduler_set_gate(struct scheduler *s, uint64_t bytes, uint64_t threshold)
 {
+    if (bytes < threshold && s->gate != GATE_OPEN) s->has_opened = true;
     if (bytes < threshold) s->gate = GATE_OPEN;
     else s->gate = bytes / GATE_SHUT_FACTOR < threshold ? GATE_LIMITED : GATE_SHUT;
 }
@@ -190,6 +204,7 @@ void scheduler_charge_bytes(struct scheduler *s, uint64_t bytes)
     const int64_t balance = balance_of(s, a) - (int64_t) bytes;
 
     a->balance_bytes = balance > -WRITE_DEBT_BYTES_MAX ? balance : -WRITE_DEBT_BYTES_MAX;
+    if (a->refills_at_creation == s->refills) s->new_accounts_bytes += bytes;
 }
 
 static bool is_gated(const struct scheduler *s, enum loop_stage stage, struct account *a)
@@ -278,6 +293,8 @@ static struct turn *next_turn(struct scheduler *s, enum loop_stage stage)
         } else if (t->count == 0) {
             list_remove(&t->link);
             if (is_fresh) list_push(&q->busy, &t->link);
+        } else if (is_fresh && is_gated(s, stage, t->account)) {
+            move_to(&q->busy, &t->link); /* it waits behind those that came before it */
         } else if (is_gated(s, stage, t->account) || must_pause(s, t)) {
             set_waiting(q, t, true);
         } else {
@@ -343,7 +360,7 @@ void scheduler_begin(struct scheduler *s, enum loop_stage stage)
 
     CHECK(s->turn == NULL);
     q->spent_us = 0;
-    if (stage == STAGE_LEADER && s->gate == GATE_OPEN) s->refills++;
+    if (stage == STAGE_LEADER && (s->gate == GATE_OPEN || s->has_opened)) refill(s);
     while (!list_empty(&q->waiting))
         set_waiting(q, LIST_FIRST(&q->waiting, struct turn, link), false);
     while (!list_empty(&q->deferred))

@@ -29,8 +29,15 @@ static bool job_is_logged(const struct job *j)
     return j->class == JOB_WRITE || j->class == JOB_CALL;
 }
 
+/* Watches resume together. Any other read could reveal a change before their replay has sent its event. */
+static bool awaits_replay(const struct job *j)
+{
+    return j->conn->resuming > 0 && !j->resumes && !j->express && !load_is_for_session(j);
+}
+
 static bool job_may_start(struct job *j)
 {
+    if (awaits_replay(j)) return false;
     if (job_waits_for_disk(j)) return false;
     if (!job_is_logged(j) && !reply_is_due(j)) return false;
     /* An unwatch undoes the watches before it, which are reads. */
@@ -83,6 +90,7 @@ static int start_read(struct job *j)
     if (j->kind == JOB_LEASES) leases_ask(j);
     int code = driver_read(c->service->driver, j->tag, j->renew);
     if (code == 0) c->reads++;
+    if (code == 0) c->resuming += j->resumes;
     j->awaits_confirmation = code == 0;
     return code;
 }

@@ -68,6 +68,7 @@ struct job {
     bool express; /* waits for no turn: it keeps sessions alive, or administers the service
                    */
     bool is_heartbeat;   /* its client leaves if it waits: no limit of its user delays it */
+    bool resumes;        /* its watches first replay the events that they have missed */
     bool auxiliary;      /* ATTACHES: the session stays on its connection (attached.h) */
     bool awaits_confirmation; /* the replica holds its read */
     bool unfinished;     /* set by the wire: read again in a later iteration, with */

@@ -100,6 +100,7 @@ struct query query_of(const struct job *j)
 void job_build_watch(struct job *j, enum job_kind kind, const struct watch_args *args)
 {
     j->kind = kind;
+    j->resumes |= args->resumes;
     buf_put(&j->body, args, sizeof *args);
     buf_put_bytes_raw(&j->body, args->path);
 }

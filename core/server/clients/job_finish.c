@@ -13,6 +13,7 @@
 void job_uncount(struct job *j)
 {
     if (j->class == JOB_READ) j->conn->reads--;
+    if (j->class == JOB_READ) j->conn->resuming -= j->resumes;
     if (j->class == JOB_WRITE) j->conn->writes--;
     if (!job_counts_as_call(j)) return;
     j->conn->calls--;

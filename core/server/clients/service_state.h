@@ -310,6 +310,7 @@ struct conn {
     uint64_t asked_count, answered_count;             /* totals */
     uint64_t last; /* the number of the job that ends it (job.ends); 0: none */
     uint32_t jobs, reads, writes; /* reads, writes: started and confirmed, not calls */
+    uint32_t resuming;            /* the reads among them that resume watches */
     uint32_t calls;               /* started; they may wait for a long time */
     /* Counted separately, so that calls block no other request. */
     size_t call_bytes;

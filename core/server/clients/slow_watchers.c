@@ -22,8 +22,7 @@ bool slow_watcher_sweep(struct conn *c)
     const uint64_t owner = (uintptr_t) c, backlog = feed_backlog(feed, owner);
 
     if (backlog == 0) c->slow.sweeps = 0;
-    if (backlog == 0 || !c->out.busy || c->slow.sweeps++ % SLOW_WATCHER_SWEEPS != 0)
-        return false;
+    if (backlog == 0 || c->slow.sweeps++ % SLOW_WATCHER_SWEEPS != 0) return false;
     const bool has_lost_ground = c->slow.sweeps > 1 && backlog > c->slow.backlog;
     const uint64_t position = feed_position(feed, owner);
 

@@ -1,9 +1,9 @@
 /* slow_watchers.h -- keeps a client's backlog of events from stalling its requests for ever.
  *
  * While a connection is behind, its reads and responses wait, and the writes after those reads wait too.
- * That ends when the client catches up. A client that loses ground may never do so. It is too slow if its
- * socket was full in SLOW_WATCHER_SWEEPS sweeps and its backlog grew meanwhile. If a request is then
- * waiting, the watches with a backlog get `lagged`.
+ * That ends when the client catches up. A client that loses ground may never do so, whether it or the server
+ * is too slow. If its backlog has grown during SLOW_WATCHER_SWEEPS sweeps and a request is waiting, the
+ * watches with a backlog get `lagged`.
  *
  * Renewals and pings do not count as waiting: they take effect when they are read, and libraries renew on
  * a second connection if the response is late. */

@@ -56,6 +56,25 @@ def the_answer_says_from_when_and_what_stands_there():
 
 
 @rule
+def a_read_does_not_overtake_a_watch_that_resumes():
+    top, node = fresh(), cluster.follower()
+    with cluster.connect(node) as writer, cluster.connect(node) as c:
+        since = writer.call("get", top)["zxid"]
+        for _ in range(200):
+            writer.call("set", top, b"")
+        for consistency in "strong", "any":
+            with cluster.frozen(node):
+                watch = c.send("watch", top, 1, since=since)
+                read = c.send("get", top, consistency=consistency)
+            version = c.answer(read)["stat"]["version"]
+            events = [event for kind, note in c.notes if kind == "events" for event in note[1]]
+            same((version, len(events)), (200, 200), "the version, and the events before it")
+            c.answer(watch)
+            c.call("unwatch", 1)
+            c.notes.clear()
+
+
+@rule
 def an_event_stands_before_every_answer_that_shows_its_change():
     top = fresh()
     for address in cluster.addresses:

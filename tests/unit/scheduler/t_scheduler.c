@@ -161,6 +161,40 @@ static void a_limited_gate_passes_only_light_writers_and_the_others_take_turns(v
     for (int i = 1; i < 4; i++) OK(is_near(workers[i].steps, 100));
 }
 
+/* The backlog shrinks by less than the newcomers would write. */
+static void a_lasting_account_is_served_while_new_ones_write_much(void)
+{
+    uint64_t user = 1;
+
+    reset(0);
+    struct worker *lasting = start(0, 0, 10, STEP_MORE);
+
+    lasting->step_bytes = WRITE_BALANCE_BYTES / 4;
+    for (int round = 0; round < 5000; round++, iterate()) {
+        for (int i = 1; i < WORKERS; i++) {
+            if (!source_has_work(&workers[i].source))
+                start(i, user++, 10, STEP_DONE)->step_bytes = WRITE_BALANCE_BYTES / 2;
+        }
+        unflushed -=
+            unflushed < WRITE_BALANCE_BYTES / 4 ? unflushed : WRITE_BALANCE_BYTES / 4;
+        scheduler_set_gate(s, unflushed, GATE_BYTES);
+    }
+    OK(user > 1000);
+    OK(lasting->steps >= user / WORKERS);
+    OK(now_us - lasting->ran_us <= 500 * RETRY_US && lasting->gap_us_max <= 500 * RETRY_US);
+}
+
+static void accounts_pass_a_gate_in_the_order_in_which_they_came(void)
+{
+    reset(0);
+    scheduler_set_gate(s, GATE_SHUT_FACTOR * GATE_BYTES, GATE_BYTES);
+    for (int i = 0; i < 5; i++, iterate()) start(i, (uint64_t) i, 10, STEP_DONE);
+    scheduler_set_gate(s, 0, GATE_BYTES);
+    iterate();
+    for (int i = 1; i < 5; i++)
+        OK(workers[i - 1].steps == 1 && workers[i - 1].ran_us < workers[i].ran_us);
+}
+
 static void a_shut_gate_passes_nobody(void)
 {
     reset(0);
@@ -190,6 +224,8 @@ int main(void)
     TEST(debt_is_bounded);
     TEST(the_percentage_applies_only_while_another_user_has_work);
     TEST(a_limited_gate_passes_only_light_writers_and_the_others_take_turns);
+    TEST(a_lasting_account_is_served_while_new_ones_write_much);
+    TEST(accounts_pass_a_gate_in_the_order_in_which_they_came);
     TEST(a_shut_gate_passes_nobody);
     TEST(a_deferred_source_runs_once_in_each_iteration);
     reset(0);

@@ -302,7 +302,7 @@ static void a_watcher_whose_requests_do_not_wait_keeps_its_events(void)
     end();
 }
 
-static void a_watcher_that_waits_for_the_server_keeps_its_events(void)
+static void a_watcher_that_loses_ground_because_of_the_server_gets_lagged_too(void)
 {
     struct conn *c = begin_behind("");
 
@@ -310,13 +310,14 @@ static void a_watcher_that_waits_for_the_server_keeps_its_events(void)
     (void) after_the_filler(0);
     say(&one, "get /a\n");
     open_session(&crowd[0], 2);
-    for (int i = 0; i < 2 * SLOW_WATCHER_SWEEPS; i++) {
+    for (int i = 0; i <= SLOW_WATCHER_SWEEPS; i++) {
         say(&crowd[0], "set /a x\n");
         scene_run(world, 30);
-        OK(c->is_behind && !slow_watcher_sweep(c));
+        OK(c->is_behind && !c->out.busy);
+        watches_sweep(c, uv_now(c->service->loop));
     }
     c->service->out_bytes -= SERVICE_OUT_MAX - SERVICE_OUT_AIM / 4;
-    STR(after_the_filler(2), "changed /a\nvalue x\n");
+    STR(after_the_filler(2), "lagged\nvalue x\n");
     hang_up(&crowd[0]);
     end();
 }
@@ -351,7 +352,7 @@ int main(void)
     TEST(a_held_response_counts_as_a_waiting_request);
     TEST(a_watcher_that_loses_no_ground_keeps_its_events);
     TEST(a_watcher_whose_requests_do_not_wait_keeps_its_events);
-    TEST(a_watcher_that_waits_for_the_server_keeps_its_events);
+    TEST(a_watcher_that_loses_ground_because_of_the_server_gets_lagged_too);
     TEST(a_slow_watcher_that_cannot_be_told_lagged_is_closed_at_once);
     return tap_done();
 }
