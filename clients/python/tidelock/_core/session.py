@@ -181,7 +181,7 @@ def _should_abandon(write: Write, error: Error) -> bool:
     if write.abandoned or write.is_release \
             or write.method.startswith("user."):  # these methods lack the option
         return False
-    deadline = math.inf if write.deadline is None else write.deadline
+    deadline = min(write.deadline or math.inf, write.wait_until or math.inf)
     if error.details.get("persistent") or write.withdrawn or now + 0.2 >= deadline:
         return True
     is_patient = write.kind and write.kind.is_patient
