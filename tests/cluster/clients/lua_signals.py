@@ -19,7 +19,7 @@ HOLDER = """
 tidelock = require "tidelock"
 c = assert(tidelock.connect { session = true })
 other = assert(tidelock.connect { session = true })
-assert(other:lock("/taken"))
+assert(coroutine.wrap(other.lock)(other, "/taken")) -- the main coroutine would be in a deadlock
 local held <close> = assert(c:lock("/held"))
 local last <close> = setmetatable({}, { __close = function() io.stderr:write("unwound ") end })
 io.stderr:write("ready ")
@@ -28,7 +28,7 @@ WAITS = {
     "a lock": 'c:lock("/taken")',
     "a call": 'c:call("queue.take", { path = "/queue" })',
     "a watch": 'local w = c:watch("/watched") while w:next() do end',
-    "an election": 'c:election("/e"):campaign() c:election("/e"):campaign()',
+    "an election": 'local e = c:election("/e") coroutine.wrap(e.campaign)(e) e:campaign()',
     "a configuration": 'for v in c:config("/config"):follow() do end',
 }
 
