@@ -194,7 +194,10 @@ bool call_guards_next(struct call_guards *each, struct want *w)
 {
     while (reader_left(&each->wants) > 0 && want_next(&each->wants, w) == 0) {
         if (w->kind != WANT_GUARD) continue;
-        if (!want_is_separator(w)) return true;
+        if (!want_is_separator(w)) {
+            each->count++;
+            return true;
+        }
         if (each->role < GUARD_FENCE) each->role++;
     }
     return false;

@@ -165,6 +165,7 @@ bool want_is_separator(const struct want *w);
 struct call_guards {
     struct reader wants;
     enum guard_role role; /* of the guard that was read last */
+    uint32_t count;       /* of the guards that were read */
 };
 struct call_guards call_guards_of(const struct request *r);
 /* Reads the next WANT_GUARD that is no separator. False at the end. */

@@ -378,7 +378,8 @@ enum method_needs {
       "the function's return value.\n\n" \
       "The option `holding` names the grants that the caller keeps while it waits. Only such a " \
       "call can fail with `deadlock`. A grant that has already ended is ignored, and one that " \
-      "is lost during the wait fails the call with `guard_failed`. Entries of `guard` that " \
+      "is lost during the wait fails the call with `guard_failed`, except around a change of " \
+      "leader: use `fence` for a condition. Entries of `guard` that " \
       "follow the entry `[\"/\", 0]` count as `holding` too.") \
     M(QUERY, "query", NODES, V(function, s) V(args, v), READS V(explain, b) V(snapshot, u), \
       "{value, snapshot, zxid}", \

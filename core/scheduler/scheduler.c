@@ -60,7 +60,8 @@ struct scheduler {
 static struct account *account_new(struct scheduler *s, uint64_t id, uint64_t hash)
 {
     struct account *a = mem_alloc(sizeof *a);
-    const bool has_balance = s->new_accounts_bytes < WRITE_BALANCE_BYTES;
+    const bool has_balance =
+        id <= ACCOUNT_SESSIONS || s->new_accounts_bytes < WRITE_BALANCE_BYTES;
 
     *a = (struct account){ .id = id,
                            .balance_bytes = has_balance ? WRITE_BALANCE_BYTES : 0,

@@ -6,7 +6,7 @@
  * once a grant of its fence has been released (refs.h).
  *
  *     /tidelock/calls/<session>-<seq>   ephemeral; a `cancel` as in triggers/deferred.h, and then
- *                                       the released tokens */
+ *                                       the bits of the released guards */
 #ifndef CORE_RESOLVER_CALLS_CALL_RECORDS_H
 #define CORE_RESOLVER_CALLS_CALL_RECORDS_H
 

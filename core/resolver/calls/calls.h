@@ -66,7 +66,7 @@ struct parked_call {
     struct list watches;
     struct list refs; /* refs.h */
     size_t ref_bytes;
-    struct buf released;   /* the tokens of its fence that were released while it waited */
+    struct buf released;   /* a bit for each guard of its fence that was released while it waited */
     struct list by_search; /* until the deadlock search has seen its latest wait */
     uint64_t wait_ms;      /* when that wait began */
     size_t vertex;         /* belongs to that search */

@@ -107,9 +107,13 @@ void refs_add_guards(struct resolver *r, struct parked_call *c, const struct req
     struct node n;
 
     for (struct call_guards each = call_guards_of(q); call_guards_next(&each, &w);) {
-        if (path_check_long(w.path) == 0 && !path_is_root(w.path) &&
-            node_read(&r->pending.view, w.path, &n) && n.czxid == w.token)
-            ref_add(r, c, w.path, &n)->role = each.role;
+        if (path_check_long(w.path) != 0 || path_is_root(w.path) ||
+            !node_read(&r->pending.view, w.path, &n) || n.czxid != w.token)
+            continue;
+        struct call_ref *p = ref_add(r, c, w.path, &n);
+
+        p->role = each.role;
+        p->guard = each.count - 1;
     }
 }
 
@@ -143,13 +147,16 @@ void refs_drop(struct resolver *r, struct parked_call *c)
 
 /* --- checks --- */
 
-static bool was_released(const struct parked_call *c, uint64_t token)
+static bool was_released(const struct parked_call *c, uint32_t guard)
 {
-    for (struct reader each = reader_of(buf_bytes(&c->released)); reader_left(&each) > 0;) {
-        if (read_uint(&each) == token) return true;
-        if (each.bad) break;
-    }
-    return false;
+    return guard / 8 < c->released.len && (c->released.ptr[guard / 8] >> guard % 8 & 1) != 0;
+}
+
+static void note_release(struct parked_call *c, uint32_t guard)
+{
+    while (c->released.len <= guard / 8) buf_put_u8(&c->released, 0);
+    c->released.ptr[guard / 8] |= (uint8_t) (1 << guard % 8);
+    c->has_unrecorded_release = true;
 }
 
 static bool grant_passes(struct resolver *r, const struct parked_call *c, struct bytes path,
@@ -168,7 +175,7 @@ static bool fence_passes(struct resolver *r, const struct parked_call *c,
     struct want w;
 
     for (struct call_guards each = call_guards_of(q); call_guards_next(&each, &w);) {
-        if (each.role == GUARD_FENCE && !was_released(c, w.token) &&
+        if (each.role == GUARD_FENCE && !was_released(c, each.count - 1) &&
             !grant_passes(r, c, w.path, w.token))
             return false;
     }
@@ -208,8 +215,7 @@ static void ref_follow(struct resolver *r, struct call_ref *p, const struct txn 
         return;
     }
     if (!p->is_place && p->role == GUARD_FENCE) {
-        buf_put_uint(&c->released, p->token);
-        c->has_unrecorded_release = true;
+        note_release(c, p->guard);
         wake(r, c, t); /* the run updates the record */
     }
     if (p->is_leased) call_note_wait(r, c); /* its limit no longer exempts a cycle */

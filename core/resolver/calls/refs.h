@@ -11,7 +11,8 @@
  *     a place            it is dropped                it is dropped
  *
  * A later leader could not tell a released node from a lost one, so the call's record
- * (call_records.h) lists the released tokens of its fence. */
+ * (call_records.h) has a bit for each released guard of its fence. A token would not do, because all
+ * locks of one grant share it. */
 #ifndef CORE_RESOLVER_CALLS_REFS_H
 #define CORE_RESOLVER_CALLS_REFS_H
 
@@ -35,6 +36,7 @@ struct call_ref {
     struct parked_call *call;
     uint64_t token;
     enum guard_role role;
+    uint32_t guard; /* its index among the call's guards */
     bool is_place;  /* then `role` means nothing */
     bool is_leased; /* the node has a time limit */
     bool is_lost;   /* the node is gone, and the call fails in its next run */

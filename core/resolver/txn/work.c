@@ -133,6 +133,7 @@ void leader_stage_clear(struct resolver *r)
     queues_cancel(r, r->stage.queues);
     ledger_cancel(r, &r->ledgers.usage);
     ledger_cancel(r, &r->ledgers.foreign_usage);
+    scheduler_set_gate(r->scheduler, 0, 1); /* only a refill lets new accounts settle */
     scheduler_begin(r->scheduler,
                     STAGE_LEADER); /* or the stage could seem to wait for ever */
     own_scheduler_reset(r);

@@ -125,10 +125,12 @@ def a_loss_ends_a_wait_and_a_release_does_not():
 @rule
 def a_new_leader_knows_which_grants_of_a_waiting_call_were_released():
     holder = client()
-    released, kept = take(holder, "/moved/a"), take(holder, "/moved/b")
+    token = holder.write("call", "lock.acquire_all",
+                         {"paths": ["/moved/a", "/moved/b"], "delay": 0})["value"]["token"]
+    released, kept = ["/moved/a/holder", token], ["/moved/b/holder", token]  # one token for both
     goes_on = wait(holder, "my.when", "/moved/go", fence=[released])
     fails = wait(holder, "my.when", "/moved/go", fence=[released, kept])
-    release(holder, released)
+    same(attempt(holder, "delete", released[0]), "ok")
     wait_for(lambda: len(other.insist("children", "/tidelock/calls")["children"]) == 2, "records")
     old = cluster.leader()
     with cluster.connect(old) as connection:

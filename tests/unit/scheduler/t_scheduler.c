@@ -195,6 +195,22 @@ static void accounts_pass_a_gate_in_the_order_in_which_they_came(void)
         OK(workers[i - 1].steps == 1 && workers[i - 1].ran_us < workers[i].ran_us);
 }
 
+static void the_servers_own_accounts_do_not_share_the_balance_of_new_ones(void)
+{
+    reset(0);
+    scheduler_set_gate(s, unflushed = GATE_BYTES, GATE_BYTES);
+    start(0, 0, 10, STEP_DONE)->step_bytes = GATE_BYTES;
+    iterate();
+    workers[2] = *start(1, 1, 10, STEP_DONE);
+    workers[2].source = (struct work_source){ .step = step,
+                                              .stage = STAGE_LEADER,
+                                              .account_id = ACCOUNT_SESSIONS };
+    scheduler_wake(s, &workers[2].source);
+    iterate();
+    IS(workers[1].steps, 0);
+    IS(workers[2].steps, 1);
+}
+
 static void a_shut_gate_passes_nobody(void)
 {
     reset(0);
@@ -226,6 +242,7 @@ int main(void)
     TEST(a_limited_gate_passes_only_light_writers_and_the_others_take_turns);
     TEST(a_lasting_account_is_served_while_new_ones_write_much);
     TEST(accounts_pass_a_gate_in_the_order_in_which_they_came);
+    TEST(the_servers_own_accounts_do_not_share_the_balance_of_new_ones);
     TEST(a_shut_gate_passes_nobody);
     TEST(a_deferred_source_runs_once_in_each_iteration);
     reset(0);

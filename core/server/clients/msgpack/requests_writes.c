@@ -5,6 +5,7 @@
 #include "core/resolver/txn/rejected_request.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/requests_inside.h"
+#include "core/server/setup/lineage.h"
 #include "core/tree/tx.h"
 
 /* In `fence` and `holding`. The leader checks them in one step. */
@@ -54,12 +55,12 @@ static bool read_cluster_id(struct bytes hex, uint64_t *id)
     return strspn(text, "0123456789abcdefABCDEF") == hex.len;
 }
 
-/* In doubt, the guard applies. */
+/* In doubt, the guard applies. A restore gives the cluster a new ID, and both name it. */
 static bool is_other_cluster(const struct job *j, uint64_t id)
 {
     const uint64_t own = driver_queries(j->conn->service->driver)->machine->level.founding;
 
-    return id != 0 && own != 0 && id != own;
+    return id != 0 && own != 0 && id != own && !lineage_has_successor(own, id);
 }
 
 /* Only a call has sections. For any other write, every guard is a condition. */
