@@ -385,6 +385,17 @@ def loop_status(pid):
         return {words[0][:-1]: words[1] for words in map(str.split, file) if len(words) > 1}
 
 
+@contextlib.contextmanager
+def frozen(pid):
+    """What is sent to the server in this block is all there when it continues."""
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        wait_for(lambda: loop_status(pid)["State"] == "T", "the server is frozen")
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
 def memory_kb(pid):
     with open("/proc/%d/status" % pid) as file:
         return int(next(line for line in file if line.startswith("VmRSS")).split()[1])
@@ -531,16 +542,8 @@ class Cluster:
     def kill(self, node):
         self.dev("kill", "--node", str(node))
 
-    @contextlib.contextmanager
     def frozen(self, node):
-        """What is sent to the server in this block is all there when it continues."""
-        pid = self.pid(node)
-        os.kill(pid, signal.SIGSTOP)
-        try:
-            wait_for(lambda: loop_status(pid)["State"] == "T", "the server is frozen")
-            yield
-        finally:
-            os.kill(pid, signal.SIGCONT)
+        return frozen(self.pid(node))
 
     def restart(self, node):
         """Returns when the server listens, which is before it can serve requests."""

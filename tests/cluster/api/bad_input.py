@@ -21,8 +21,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (
     PATIENT, SECURITY, TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Server, Session,
-    begin, copy_data, free_port, is_alive, loop_cpu_s, loop_status, make_folder, memory_kb, pack,
-    refusal, rule, run, same, wait_for)
+    begin, copy_data, free_port, frozen, is_alive, loop_cpu_s, loop_status, make_folder, memory_kb,
+    pack, refusal, rule, run, same, wait_for)
 
 GROWTH_KB_MAX = 8192
 TLS_CONNECTION_KB = 50  # the buffers of OpenSSL
@@ -228,15 +228,19 @@ def a_folder_without_permission_is_named():
 
 def make_log(folder):
     """A server's folder with a log of many groups, as a kill leaves it: (flags, its
-    address)."""
+    address). Its state is from before the writes, because a flush would make damage harmless."""
     at, flags = alone(folder, "--log-segment-bytes", "262144")
     server = Server(*flags)
     server.wait_serving(at)
+    with frozen(server.pid):
+        early_state = shutil.copytree(folder + "/state", make_folder() + "/state")
     with Connection(at) as c:
         for i in range(200):
             c.call("create", "/n%03d" % i, b"value-%03d" % i)
     wait_for(lambda: ends_with_mark(folder), "the idle log is marked")
     server.end(signal.SIGKILL)
+    shutil.rmtree(folder + "/state")
+    shutil.move(early_state, folder + "/state")
     return flags, at
 
 
