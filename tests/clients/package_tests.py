@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from typing import List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
@@ -30,7 +31,10 @@ def results(language: str, suite: str) -> List[str]:
 
 
 def main() -> None:
-    lines = [line for suite in ("test", "package", "docs") for line in results(sys.argv[1], suite)]
+    # The suites mostly wait. Those of a compiled language share their build directory.
+    with ThreadPoolExecutor(3 if sys.argv[1] in ("python", "javascript") else 1) as pool:
+        suites = pool.map(lambda suite: results(sys.argv[1], suite), ("test", "package", "docs"))
+        lines = [line for suite in suites for line in suite]
     print("1..%d" % len(lines))
     for number, line in enumerate(lines, 1):
         print(line.replace("%d", str(number), 1))
