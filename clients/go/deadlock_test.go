@@ -31,3 +31,18 @@ func TestOnlyATimeLimitOrTheOptOutExemptsAWaitFromADeadlock(t *testing.T) {
 	}), nil)
 	expect(t, <-detached, nil)
 }
+
+func TestAnUpgradeIsALinkOfADeadlock(t *testing.T) {
+	ctx, c, path := begin(t)
+	mutex, other := c.RWMutex(path), must(c.Lock(ctx, path+"-other"))
+	first, second := must(mutex.RLock(ctx)), must(mutex.RLock(ctx))
+	upgraded := background(func() error {
+		return first.Do(other.Context(), func(task context.Context, _ *tidelock.Grant) error {
+			return errorOf(mutex.Upgrade(task, first))
+		})
+	})
+	eventually(t, "the upgrade waits", func() bool { return errorOf(c.Get(ctx, path+"/upgrade")) == nil })
+	expect(t, errorOf(c.Lock(second.Context(), path+"-other")), tidelock.ErrDeadlock)
+	expect(t, second.Release(), nil)
+	expect(t, <-upgraded, nil)
+}

@@ -44,7 +44,6 @@ func (m *RWMutex) TryLock(ctx context.Context, with ...Option) (lock *Grant, ok 
 // still held. It is lost if the upgrade succeeds after the caller has stopped waiting.
 func (m *RWMutex) Upgrade(ctx context.Context, read *Grant, with ...Option) (write *Grant, err error) {
 	options := m.client.root.guardedOptions(ctx, with, waits)
-	delete(options, "holding") // the call ends the read lock, and the recipe detects competing upgrades
 	r, err := newCall("rwlock.upgrade", Map{"path": read.node, "token": read.Token}, options)
 	if err != nil {
 		return nil, err
