@@ -53,3 +53,13 @@ void utf8_put(struct buf *out, uint32_t c)
     buf_put_u8(out, (uint8_t) (first[more] | c >> 6 * more));
     while (more-- > 0) buf_put_u8(out, (uint8_t) (0x80 | (c >> 6 * more & 0x3f)));
 }
+
+size_t utf8_before_difference(struct bytes a, struct bytes b, size_t shown)
+{
+    size_t same = 0;
+
+    while (same < a.len && same < b.len && a.ptr[same] == b.ptr[same]) same++;
+    if (same < shown / 4 * 3 || (a.len <= shown && b.len <= shown) || (same == a.len && same == b.len))
+        return 0;
+    return utf8_head(a, same - shown / 4).len;
+}

@@ -15,4 +15,8 @@ bool utf8_is_text(struct bytes text);
 struct bytes utf8_head(struct bytes text, size_t len_max);
 void utf8_put(struct buf *out, uint32_t c); /* appends one code point */
 
+/* How many leading bytes to omit from two values, so that their first difference is among the next
+ * `shown` bytes. It is 0 if that is so already, or if they are equal. */
+size_t utf8_before_difference(struct bytes a, struct bytes b, size_t shown);
+
 #endif

@@ -35,9 +35,18 @@ void loaded_peek(const struct loaded_records *l, size_t index, struct history_re
     CHECK(record_peek(&raw, r));
 }
 
-static bool loaded_verify(struct loaded_records *l, uint64_t bytes, uint64_t seed)
+/* A file that was deleted or replaced while it was in use can have valid blocks of another time. */
+static bool loaded_verify(struct loaded_records *l, uint64_t bytes, uint64_t from,
+                          uint64_t through, uint64_t seed)
 {
+    struct history_block b;
+
     if (blocks_verify(buf_bytes(&l->file), seed) != bytes) return false;
+    for (struct reader all = reader_of(buf_bytes(&l->file)); block_next(&all, &b);
+         from = b.covers.through + 1) {
+        if (b.covers.from != from) return false;
+    }
+    if (from != through + 1) return false;
     loaded_list(l, buf_bytes(&l->file));
     return true;
 }
@@ -45,6 +54,7 @@ static bool loaded_verify(struct loaded_records *l, uint64_t bytes, uint64_t see
 bool journal_load(const struct journal *j, size_t first, size_t count,
                   struct loaded_records *l)
 {
+    const uint64_t through = j->segments[first + count - 1].covers.through;
     uint64_t bytes = 0;
 
     buf_clear(&l->file);
@@ -52,7 +62,7 @@ bool journal_load(const struct journal *j, size_t first, size_t count,
         bytes += s->bytes;
         if (!j->files.read(j->files.ctx, s->number, 0, s->bytes, &l->file)) return false;
     }
-    return loaded_verify(l, bytes, j->seed);
+    return loaded_verify(l, bytes, j->segments[first].covers.from, through, j->seed);
 }
 
 bool journal_load_extent(const struct journal *j, const struct segment *s,
@@ -60,7 +70,7 @@ bool journal_load_extent(const struct journal *j, const struct segment *s,
 {
     buf_clear(&l->file);
     return j->files.read(j->files.ctx, s->number, e->offset, e->bytes, &l->file) &&
-           loaded_verify(l, e->bytes, j->seed);
+           loaded_verify(l, e->bytes, e->covers.from, e->covers.through, j->seed);
 }
 
 /* --- the index --- */
@@ -105,7 +115,7 @@ static void index_block(struct journal *j, struct segment *s, const struct histo
         e->stripes |= stripe;
         path_filter_add(&s->paths, r.path, stripe);
         if (r.acl.len > 0) s->acl_stripes |= stripe;
-        if (record_is_erasure(&r)) s->erasure_stripes |= stripe;
+        if (record_is_erasure(&r) || record_is_thinning(&r)) s->subtree_stripes |= stripe;
         if (is_new && record_is_erasure(&r)) buf_put_bytes_raw(&j->erasures, r.raw);
     }
 }
@@ -256,34 +266,34 @@ void journal_append(struct journal *j, struct buf *blocks)
 
 /* --- rewriting --- */
 
-static void put_marker(struct buf *out, const struct history_record *r)
+static void put_thinning(struct buf *out, const struct history_record *r, size_t directory_len)
 {
-    struct buf room = { 0 };
-
     record_encode(out, &(struct history_record){ .kind = RECORD_FORGOTTEN,
+                                                 .life = LIFE_OF_THINNING,
                                                  .zxid = r->zxid,
                                                  .index = r->index,
                                                  .time_ms = r->time_ms,
-                                                 .path = series_of(r->path, &room),
-                                                 .acl = r->acl });
-    buf_fini(&room);
+                                                 .path = bytes_of(r->path.ptr, directory_len) });
 }
 
 /* Appends what remains of the records, and moves *verdicts past them. It may be NULL. */
-static void put_remaining(struct buf *out, struct bytes records, const uint8_t **verdicts)
+static void put_remaining(struct buf *out, struct bytes records,
+                          const struct record_verdict **verdicts)
 {
+    static const struct record_verdict keep = { .kind = VERDICT_KEEP };
     struct history_record r;
 
     for (struct reader all = reader_of(records); record_peek(&all, &r);) {
-        const uint8_t verdict = *verdicts == NULL ? VERDICT_KEEP : *(*verdicts)++;
+        const struct record_verdict *verdict = *verdicts == NULL ? &keep : (*verdicts)++;
 
-        if (verdict == VERDICT_KEEP) buf_put_bytes_raw(out, r.raw);
-        else if (verdict == VERDICT_FORGET) put_marker(out, &r);
+        if (verdict->kind == VERDICT_KEEP) buf_put_bytes_raw(out, r.raw);
+        else if (verdict->kind == VERDICT_FORGET) record_encode_marker(out, &r);
+        else if (verdict->kind == VERDICT_THIN) put_thinning(out, &r, verdict->directory_len);
     }
 }
 
 /* Small blocks become one. */
-static void put_blocks(struct buf *out, struct bytes blocks, const uint8_t *verdicts)
+static void put_blocks(struct buf *out, struct bytes blocks, const struct record_verdict *verdicts)
 {
     struct history_block b, joined = { 0 };
     size_t offset = 0;
@@ -302,7 +312,7 @@ static void put_blocks(struct buf *out, struct bytes blocks, const uint8_t *verd
 
 /* Replaces `count` segments with one that has the loaded records. `verdicts` may be NULL. */
 static bool store(struct journal *j, size_t first, size_t count,
-                  const struct loaded_records *l, const uint8_t *verdicts)
+                  const struct loaded_records *l, const struct record_verdict *verdicts)
 {
     struct segment *s = &j->segments[first];
     struct buf out = { 0 };
@@ -325,14 +335,14 @@ static bool store(struct journal *j, size_t first, size_t count,
 static bool rewrite(struct journal *j, size_t index, const struct loaded_records *l,
                     judge_fn judge, void *ctx)
 {
-    uint8_t *verdicts = mem_alloc(loaded_count(l) + 1);
+    struct record_verdict *verdicts = mem_zalloc((loaded_count(l) + 1) * sizeof *verdicts);
     bool changes = false;
     struct history_record r;
 
     for (size_t i = loaded_count(l); i-- > 0;) {
         loaded_peek(l, i, &r);
-        verdicts[i] = (uint8_t) (record_is_erasure(&r) ? VERDICT_KEEP : judge(ctx, &r));
-        changes |= verdicts[i] != VERDICT_KEEP;
+        if (!record_is_erasure(&r)) verdicts[i] = judge(ctx, &r);
+        changes |= verdicts[i].kind != VERDICT_KEEP;
     }
     const bool done = !changes || store(j, index, 1, l, verdicts);
 
@@ -349,14 +359,14 @@ void journal_rewrite(struct journal *j, size_t index, judge_fn judge, void *ctx)
     loaded_fini(&l);
 }
 
-static enum record_verdict judge_erased(void *ctx, const struct history_record *r)
+static struct record_verdict judge_erased(void *ctx, const struct history_record *r)
 {
     const struct history_record *erasure = ctx;
     const bool covered =
         erasure_covers(erasure, r->path) &&
-        (r->kind != RECORD_TREE_ACL || erasure->kind == RECORD_ERASED_TREE);
+        ((r->kind != RECORD_TREE_ACL && !record_is_thinning(r)) || erasure->kind == RECORD_ERASED_TREE);
 
-    return covered && r->zxid < erasure->zxid ? VERDICT_DROP : VERDICT_KEEP;
+    return (struct record_verdict){ .kind = covered && r->zxid < erasure->zxid ? VERDICT_DROP : VERDICT_KEEP };
 }
 
 /* The oldest go first, so that no record outlives a later one whose ACL protects it. */

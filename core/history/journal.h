@@ -42,7 +42,8 @@ struct segment {
     uint64_t number;
     struct history_range covers;
     uint64_t bytes;
-    uint64_t erasure_stripes, acl_stripes; /* that have such a record */
+    uint64_t subtree_stripes; /* that have an erasure or a thinning, which concern other paths too */
+    uint64_t acl_stripes;     /* that have a record with an ACL */
     struct path_filter paths;
     struct extent *extents;
     size_t extents_count;
@@ -99,8 +100,12 @@ static inline struct bytes *loaded_raw(const struct loaded_records *l, size_t in
 
 void loaded_peek(const struct loaded_records *l, size_t index, struct history_record *r);
 
-enum record_verdict { VERDICT_KEEP, VERDICT_DROP, VERDICT_FORGET /* leave a marker */ };
-typedef enum record_verdict (*judge_fn)(void *ctx, const struct history_record *peeked);
+struct record_verdict {
+    /* The last two leave a marker. */
+    enum { VERDICT_KEEP, VERDICT_DROP, VERDICT_FORGET, VERDICT_THIN } kind;
+    uint32_t directory_len; /* for VERDICT_THIN: the marker has this part of the record's path */
+};
+typedef struct record_verdict (*judge_fn)(void *ctx, const struct history_record *peeked);
 
 /* Shows `judge` the records of a segment, the newest first, and stores the result. If that fails,
  * it removes the segment and all earlier ones, whose records may depend on its ACLs and markers. */

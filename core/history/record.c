@@ -76,6 +76,7 @@ bool record_peek(struct reader *from, struct history_record *r)
     r->raw = bytes_of(head, size);
     r->kind = (enum record_kind) head[AT_KIND];
     r->origin = head[AT_ORIGIN];
+    r->life = head[AT_LIFE];
     r->zxid = get_u64(head + AT_ZXID);
     r->time_ms = get_u64(head + AT_TIME);
     r->index = get_u32(head + AT_INDEX);
@@ -92,7 +93,6 @@ bool record_decode_rest(struct history_record *r)
     const uint8_t *head = r->raw.ptr;
     struct reader rest = { .at = head + RECORD_HEAD_BYTES, .end = head + r->raw.len };
 
-    r->life = head[AT_LIFE];
     r->session = get_u64(head + AT_SESSION);
     r->czxid = get_u64(head + AT_CZXID);
     r->ctime_ms = get_u64(head + AT_CTIME);
@@ -166,6 +166,19 @@ struct bytes series_of(struct bytes path, struct buf *room)
         start = end + 1;
     }
     return room->len > 0 ? buf_bytes(room) : path;
+}
+
+void record_encode_marker(struct buf *out, const struct history_record *r)
+{
+    struct buf room = { 0 };
+
+    record_encode(out, &(struct history_record){ .kind = RECORD_FORGOTTEN,
+                                                 .zxid = r->zxid,
+                                                 .index = r->index,
+                                                 .time_ms = r->time_ms,
+                                                 .path = series_of(r->path, &room),
+                                                 .acl = r->acl });
+    buf_fini(&room);
 }
 
 size_t block_begin(struct buf *out)

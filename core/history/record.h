@@ -47,7 +47,7 @@ struct history_record {
 void record_encode(struct buf *out, const struct history_record *r); /* appends */
 /* Appends a decoded record that has no client yet, with the encoded client and recipe. */
 void record_copy_with_author(struct buf *out, struct bytes raw, struct bytes author);
-/* Decodes `raw`, `kind`, `origin`, `zxid`, `index`, `time_ms`, `path` and `acl` of the next record.
+/* Decodes `raw`, `kind`, `origin`, `life`, `zxid`, `index`, `time_ms`, `path` and `acl` of the next record.
  * False at the end, and for bytes that are no record. */
 bool record_peek(struct reader *from, struct history_record *r);
 /* Decodes the other fields of a record that was peeked at. False if they are malformed. */
@@ -62,6 +62,15 @@ static inline bool record_is_erasure(const struct history_record *r)
     return r->kind == RECORD_ERASED || r->kind == RECORD_ERASED_TREE;
 }
 
+/* A FORGOTTEN record with this `life` is about no series: earlier creations and deletions of nodes
+ * below its path were discarded. Release 0.5.0 reads it as the marker of the directory itself. */
+enum { LIFE_OF_THINNING = 0xff };
+
+static inline bool record_is_thinning(const struct history_record *r)
+{
+    return r->kind == RECORD_FORGOTTEN && r->life == LIFE_OF_THINNING;
+}
+
 /* The erasure of one node includes the children whose names begin with a dot, and their subtrees.
  * Recipes keep the node's state there, such as the versions of a configuration. */
 bool erasure_covers(const struct history_record *erasure, struct bytes path);
@@ -69,6 +78,9 @@ bool erasure_covers(const struct history_record *erasure, struct bytes path);
 /* Paths that differ only in numbers of ten or more digits, like the items of a queue, are one series.
  * Returns its name, which has '#' for each of those digits, and borrows from `path` or `room`. */
 struct bytes series_of(struct bytes path, struct buf *room);
+
+/* Appends the FORGOTTEN record that stands for `r`. */
+void record_encode_marker(struct buf *out, const struct history_record *r);
 
 /* The transactions that a block or a segment covers. It is empty if `from` is `through` + 1. */
 struct history_range {

@@ -4,6 +4,8 @@
 #include "core/tree/path.h"
 #include "core/tree/priors.h"
 
+enum { SMALL_VALUES_BYTES = 512 };
+
 void recorder_fini(struct recorder *r)
 {
     buf_fini(&r->blocks);
@@ -49,6 +51,7 @@ static void resume(struct recorder *r, struct kv_view *view, uint64_t from,
 void recorder_reach(struct recorder *r, struct kv_view *view, uint64_t zxid,
                     uint64_t time_ms)
 {
+    if (time_ms == 0) return; /* the first transaction must date the beginning of the history */
     if (zxid != r->zxid) resume(r, view, zxid + 1, time_ms);
     r->zxid = zxid;
 }
@@ -123,13 +126,16 @@ static void add_records(struct recorder *r, const struct txn *t, uint64_t zxid)
                                      .time_ms = (uint64_t) priors->time_ms,
                                      .session = t->session,
                                      .user = user_name(r, priors->view, t->by) };
+    const bool has_room = r->blocks.len <= RECORDER_VALUES_BYTES_MAX;
     struct prior prior;
 
     for (struct reader all = reader_of(buf_bytes(&priors->all));
          priors_next(&all, &prior);) {
         if (prior.kind == OP_TOUCH && prior.node.acl.len == 0) continue;
         describe(&record, &prior);
-        record_encode(&r->blocks, &record);
+        if (prior.lacks_data || (!has_room && record.old.len + record.new.len > SMALL_VALUES_BYTES))
+            record_encode_marker(&r->blocks, &record);
+        else record_encode(&r->blocks, &record);
         if (prior.kind == OP_DELETE) add_tree_acl(r, &record);
         record.index++;
     }
@@ -143,7 +149,7 @@ bool recorder_add(struct recorder *r, const struct txn *t, uint64_t zxid)
     const uint64_t time_ms = (uint64_t) priors->time_ms;
     const bool has_records = priors->all.len > 0 || priors->erasure.len > 0;
 
-    if (priors->overflowed || r->blocks.len > RECORDER_BYTES_MAX) return false;
+    if (r->blocks.len > RECORDER_BYTES_MAX) return false;
     if (zxid != r->zxid + 1) resume(r, priors->view, zxid, time_ms);
     if (r->is_open && block_is_full(&r->blocks, r->block_offset)) end_block(r);
     if (!r->is_open) begin_block(r, zxid, time_ms);

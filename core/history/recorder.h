@@ -10,7 +10,9 @@
 #include "core/machine/batch.h"
 
 enum {
-    RECORDER_BYTES_MAX = 32 << 20, /* about half a second of the fastest writes */
+    /* Beyond this, a marker replaces a large change, so that a burst costs only its own history. */
+    RECORDER_VALUES_BYTES_MAX = 64 << 20,
+    RECORDER_BYTES_MAX = RECORDER_VALUES_BYTES_MAX + (80 << 20), /* and one transaction more */
     RECORDER_USERS = 64,
 };
 

@@ -6,8 +6,6 @@
 #include "core/tree/acl_access.h"
 #include "core/tree/path.h"
 
-static const struct bytes acl_of_nobody = BYTES_LIT("\0\0\0\0");
-
 struct part { /* a segment, or a recent block */
     struct history_range covers;
     const struct segment *segment;
@@ -26,11 +24,12 @@ struct scan {
     struct buf room; /* for the record that is added */
     uint32_t count;
     uint64_t oldest; /* of the changes that were found */
+    bool wants_thinning; /* and no other record */
 };
 
 static uint64_t stripes_of(const struct scan *s, const struct segment *segment)
 {
-    return segment->erasure_stripes |
+    return segment->subtree_stripes |
            path_filter_find(&segment->paths, s->q->path, s->q->recursive) |
            path_filter_find(&segment->paths, s->series, s->q->recursive);
 }
@@ -65,11 +64,21 @@ static bool is_within(struct bytes path, struct bytes top, bool recursive)
     return recursive ? path_is_within(path, top) : bytes_equal(path, top);
 }
 
+static bool is_below(struct bytes path, struct bytes directory)
+{
+    return path.len > directory.len && path_is_within(path, directory);
+}
+
 static bool matches(const struct scan *s, const struct history_record *r)
 {
     const struct search *q = s->q;
 
     if (r->kind == RECORD_ACL || r->kind == RECORD_TREE_ACL) return false;
+    if (record_is_thinning(r)) {
+        if (q->kind != SEARCH_PAGE && !s->wants_thinning) return false;
+        return is_below(q->path, r->path) || (q->recursive && path_is_within(r->path, q->path));
+    }
+    if (s->wants_thinning) return false;
     if (record_is_erasure(r) && erasure_covers(r, q->path)) return true;
     return is_within(r->path, r->kind == RECORD_FORGOTTEN ? s->series : q->path,
                      q->recursive);
@@ -77,8 +86,8 @@ static bool matches(const struct scan *s, const struct history_record *r)
 
 static bool is_full(const struct scan *s)
 {
-    return s->count >= (s->q->kind == SEARCH_PAGE ? s->q->limit : 1) ||
-           s->found.len >= SEARCH_BYTES_AIM;
+    if (s->q->kind != SEARCH_PAGE) return s->count > 0;
+    return s->count >= s->q->limit || s->found.len >= SEARCH_BYTES_AIM;
 }
 
 static bool is_wanted(const struct search *q, uint64_t zxid, uint32_t index,
@@ -96,6 +105,7 @@ static void add_gap(struct scan *s, struct history_range gap)
     /* A cursor from another server can lie within the gap. */
     if (q->kind == SEARCH_PAGE && q->before > 0 && gap.through >= q->before)
         gap.through = q->before - (q->before_index == 0);
+    if (s->wants_thinning) return;
     if (gap.from > gap.through || gap.through <= q->first_zxid || is_full(s)) return;
     if (!is_wanted(q, gap.through, 0, gap.through_ms)) return;
     record_encode(&s->found, &(struct history_record){ .kind = RECORD_GAP,
@@ -127,16 +137,14 @@ static struct history_range gap_before(const struct scan *s, size_t index)
  * the name of a node that is long gone. */
 static uint64_t protected_from(const struct scan *s, const struct history_record *r)
 {
-    const bool is_erasure = r->kind == RECORD_ERASED || r->kind == RECORD_ERASED_TREE;
-
-    return is_erasure && r->path.len > s->q->path.len ? 0 : r->zxid;
+    return record_is_erasure(r) && r->path.len > s->q->path.len ? 0 : r->zxid;
 }
 
 /* A marker names a series. In the result, it lies within the path that was asked for. */
 static void add_record(struct scan *s, struct history_record *r)
 {
     if (!record_decode_rest(r)) return;
-    if (r->kind != RECORD_FORGOTTEN) {
+    if (r->kind != RECORD_FORGOTTEN || record_is_thinning(r)) {
         record_expand(r, &s->room);
     } else {
         buf_clear(&s->room);
@@ -205,6 +213,28 @@ static void find(struct scan *s)
     add_gap(s, gap_before(s, s->parts_count));
 }
 
+/* Whether the search has found nothing that shows the node at the moment, and no marker either. */
+static bool seems_absent(const struct scan *s)
+{
+    struct reader found = reader_of(buf_bytes(&s->found));
+    struct history_record r;
+
+    if (!record_peek(&found, &r) || !record_decode_rest(&r)) return true;
+    return r.kind == RECORD_CREATE || (r.kind <= RECORD_DELETE && is_wanted(s->q, r.czxid, 0, r.ctime_ms));
+}
+
+/* The node's creation and deletion may have been discarded (H7 in thinning.h). */
+static void find_thinning(struct scan *s)
+{
+    const size_t len = s->found.len;
+
+    s->wants_thinning = true;
+    s->count = 0;
+    find(s);
+    if (s->count > 0) buf_drop(&s->found, len);
+    else s->count = len > 0;
+}
+
 /* --- H5 --- */
 
 struct guard { /* the private ACLs that protect one result */
@@ -225,7 +255,7 @@ static void note_acl(struct guard *guard, const struct history_record *r)
     if (r->zxid < guard->from_zxid || bytes_equal(buf_bytes(&guard->acl), r->acl) ||
         !acl_is_private(r->acl))
         return;
-    const struct bytes acl = guard->acl.len == 0 ? r->acl : acl_of_nobody;
+    const struct bytes acl = guard->acl.len == 0 ? r->acl : ACL_OF_NOBODY;
 
     buf_clear(&guard->acl);
     buf_put_bytes_raw(&guard->acl, acl);
@@ -286,7 +316,7 @@ static void protect(struct scan *s, struct buf *out)
     for (size_t i = 0; i < s->parts_count; i++) collect_acls(s, &s->parts[i], g);
     for (struct guard *guard = g->at; guard < g->at + g->count; guard++) {
         if (guard->acl.len > 0) guard->result.acl = buf_bytes(&guard->acl);
-        if (guard->result.zxid <= g->lost_zxid) guard->result.acl = acl_of_nobody;
+        if (guard->result.zxid <= g->lost_zxid) guard->result.acl = ACL_OF_NOBODY;
         record_encode(out, &guard->result);
         buf_fini(&guard->acl);
     }
@@ -305,6 +335,7 @@ bool journal_search(const struct journal *j, struct bytes recent, const struct s
     buf_clear(found);
     list_parts(&s, recent);
     find(&s);
+    if (q->kind != SEARCH_PAGE && seems_absent(&s)) find_thinning(&s);
     protect(&s, found);
     const bool more = is_full(&s);
 
@@ -324,4 +355,18 @@ uint64_t journal_first_ms(const struct journal *j, struct bytes recent, uint64_t
     if (j->count > 0) b.covers = j->segments[0].covers;
     else if (!block_next(&all, &b)) return 0;
     return b.covers.from == first_zxid + 1 ? b.covers.from_ms : 0;
+}
+
+uint64_t journal_gap_zxid(const struct journal *j, struct bytes recent, uint64_t zxid)
+{
+    struct history_block b;
+    uint64_t through = 0, gap = 0;
+
+    for (size_t i = 0; i < j->count; through = j->segments[i++].covers.through) {
+        if (j->segments[i].covers.from > through + 1) gap = j->segments[i].covers.from - 1;
+    }
+    for (struct reader all = reader_of(recent); block_next(&all, &b); through = b.covers.through) {
+        if (b.covers.from > through + 1) gap = b.covers.from - 1;
+    }
+    return through < zxid ? zxid : gap;
 }

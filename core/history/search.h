@@ -15,6 +15,8 @@ enum {
     SEARCH_BYTES_AIM = 512 << 10, /* a page ends once it has reached this size */
 };
 
+#define ACL_OF_NOBODY BYTES_LIT("\0\0\0\0") /* only administrators pass it */
+
 struct search {
     struct bytes path;
     uint64_t zxid, time_ms; /* of the server's state */
@@ -23,7 +25,8 @@ struct search {
         /* The records before (`before`, `before_index`), the newest first. */
         SEARCH_PAGE,
         /* The first record after the transaction or the time `after`. Its old value is the node's
-         * value at that moment, unless it is a gap or a marker. */
+         * value at that moment, unless it is a gap or a marker. If the node seems not to have existed
+         * then, a later thinning of a directory above it is the result instead. */
         SEARCH_AFTER_ZXID,
         SEARCH_AFTER_TIME,
     } kind;
@@ -47,5 +50,7 @@ bool journal_search(const struct journal *j, struct bytes recent, const struct s
 /* The time of the cluster's first transaction, or 0 if the history does not begin with it. */
 uint64_t journal_first_ms(const struct journal *j, struct bytes recent,
                           uint64_t first_zxid);
+/* The end of the latest gap up to the transaction `zxid`, or 0 if there is none. */
+uint64_t journal_gap_zxid(const struct journal *j, struct bytes recent, uint64_t zxid);
 
 #endif

@@ -10,6 +10,8 @@
 
 enum {
     TICK_MS = 100,       /* longer than the authors take to arrive */
+    BURST_TICK_MS = 25, /* while so many bytes wait: */
+    BURST_BYTES = 2 << 20,
     IDLE_TICK_MS = 1000, /* it notices a filling disk this soon */
     FREE_SPACE_PART =
         8, /* the history takes at most this part of the space that it can use */
@@ -38,6 +40,7 @@ struct history_store {
     bool has_stopped; /* the thread has ended, and the following fields were its own */
     struct journal journal;
     struct thinning thinning;
+    bool is_in_burst;
 };
 
 /* --- the history's thread --- */
@@ -74,6 +77,7 @@ static bool store(struct history_store *h, bool all)
     history_backlog_store(&h->backlog, &h->journal, all);
     const bool has_more = !history_backlog_is_empty(&h->backlog);
 
+    h->is_in_burst = h->backlog.older.len > BURST_BYTES;
     pthread_mutex_unlock(&h->backlog_lock);
     journal_erase(&h->journal);
     return has_more;
@@ -97,6 +101,7 @@ static void search(struct history_store *h, struct history_query *q)
     journal_erase(&h->journal);
     q->more = journal_search(&h->journal, buf_bytes(&recent), &q->search, &q->found);
     q->first_ms = journal_first_ms(&h->journal, buf_bytes(&recent), q->search.first_zxid);
+    q->gap_zxid = journal_gap_zxid(&h->journal, buf_bytes(&recent), q->search.zxid);
     buf_fini(&recent);
 }
 
@@ -162,7 +167,7 @@ static void *run(void *ctx)
 
         if (now_ms >= due_ms && has_room) {
             has_backlog = store(h, false);
-            due_ms = now_ms + TICK_MS;
+            due_ms = now_ms + (h->is_in_burst ? BURST_TICK_MS : TICK_MS);
         }
         const bool has_searched = search_next(h);
 

@@ -40,6 +40,7 @@ struct history_query {
     struct buf found;     /* as journal_search() gives it; the caller frees it */
     bool more;
     uint64_t first_ms; /* as journal_first_ms() gives it */
+    uint64_t gap_zxid; /* as journal_gap_zxid() gives it */
     struct list member;
 };
 

@@ -4,8 +4,17 @@
 
 #include "core/base/hash.h"
 
+enum {
+    DIRECTORY_SLOTS = 1 << 16, /* a collision only gives a quiet directory accounts of its own */
+    DIRECTORY_DEPTH_MAX = 16,
+    BUSY_PART = 32, /* of the limit */
+    LIFETIME_BITS = 4, /* lifetimes within a factor of 16 share an account */
+};
+
+enum account_kind { ACCOUNT_MARKER = 1, ACCOUNT_CREATIONS, ACCOUNT_DELETIONS };
+
 struct usage {
-    uint64_t hash; /* of the series; 0: free */
+    uint64_t hash; /* of the account; 0: free */
     uint32_t bytes;
     uint8_t changes; /* that were kept, up to SHARE_CHANGES_MIN */
     bool is_cut;
@@ -19,6 +28,7 @@ struct cut {
 void thinning_fini(struct thinning *t)
 {
     free(t->nodes);
+    free(t->directories);
     buf_fini(&t->room);
     *t = (struct thinning){ 0 };
 }
@@ -55,16 +65,81 @@ static uint64_t hash_of(struct thinning *t, const struct history_record *r, uint
     return hash_keyed(series_of(r->path, &t->room), seed) | 1;
 }
 
-static void count_record(struct thinning *t, const struct history_record *r, uint64_t seed)
+/* Directories may exceed the table's limit, because few are busy. NULL: there is no room. */
+static struct usage *account_of(struct thinning *t, uint64_t hash, bool is_of_directory)
 {
-    const uint64_t hash = hash_of(t, r, seed);
+    if (2 * t->count >= t->size && (t->count < THINNING_NODES_MAX || 4 * t->count >= 3 * t->size))
+        grow(t);
     struct usage *u = slot_of(t, hash);
 
-    if (u->hash == 0 && t->count == THINNING_NODES_MAX) return;
+    if (u->hash == 0 && t->count >= THINNING_NODES_MAX && !is_of_directory) return NULL;
     t->count += u->hash == 0;
     u->hash = hash;
-    add_bytes(u, r->raw.len);
-    if (2 * t->count > t->size) grow(t);
+    return u;
+}
+
+/* --- directories --- */
+
+/* A record with an ACL protects the earlier ones of its node, so it must go after them. */
+static bool counts_for_directory(struct thinning *t, const struct history_record *r)
+{
+    return (r->kind == RECORD_CREATE || r->kind == RECORD_DELETE) && r->acl.len == 0 &&
+           series_of(r->path, &t->room).ptr == r->path.ptr;
+}
+
+/* The directory above `path` that follows `above`, beginning with the root. Empty at the end. */
+static struct bytes descend(struct bytes path, struct bytes above)
+{
+    if (above.len == 0) return bytes_of(path.ptr, 1);
+    const uint8_t *slash = memchr(path.ptr + above.len, '/', path.len - above.len);
+
+    if (slash == path.ptr + above.len) slash = memchr(slash + 1, '/', path.len - above.len - 1);
+    return bytes_of(path.ptr, slash == NULL ? 0 : (size_t) (slash - path.ptr));
+}
+
+/* Adds `bytes` to the directories above `path`, and returns the deepest busy one, or the root. */
+static struct bytes charge_directories(struct thinning *t, struct bytes path, size_t bytes,
+                                       uint64_t seed)
+{
+    struct bytes at = { 0 }, busy = bytes_of(path.ptr, 1);
+
+    for (int depth = 0; depth < DIRECTORY_DEPTH_MAX && (at = descend(path, at)).len > 0; depth++) {
+        uint64_t *total = &t->directories[hash_keyed(at, seed) % DIRECTORY_SLOTS];
+
+        if ((*total += bytes) > t->busy_bytes) busy = at;
+    }
+    return busy;
+}
+
+static struct usage *directory_account(struct thinning *t, const struct history_record *peeked,
+                                       struct bytes directory, uint64_t seed)
+{
+    struct history_record r = *peeked;
+    uint64_t kind = ACCOUNT_CREATIONS;
+
+    if (!record_decode_rest(&r)) r.user.len = r.ctime_ms = 0;
+    if (r.kind == RECORD_DELETE) {
+        kind = ACCOUNT_DELETIONS;
+        for (uint64_t ms = r.time_ms - r.ctime_ms; (ms >>= LIFETIME_BITS) > 0;) kind++;
+    }
+    return account_of(t, hash_keyed(directory, hash_keyed(r.user, seed) + kind) | 1, true);
+}
+
+/* --- counting --- */
+
+static void count_record(struct thinning *t, const struct history_record *r, uint64_t seed)
+{
+    const bool is_of_directory = counts_for_directory(t, r);
+
+    if (t->phase == THINNING_SURVEYS) {
+        if (is_of_directory) (void) charge_directories(t, r->path, r->raw.len, seed);
+        return;
+    }
+    struct usage *u = is_of_directory
+                          ? directory_account(t, r, charge_directories(t, r->path, 0, seed), seed)
+                          : account_of(t, hash_of(t, r, seed), false);
+
+    if (u != NULL) add_bytes(u, r->raw.len);
 }
 
 static void count_segment(struct thinning *t, const struct journal *j, size_t index)
@@ -101,39 +176,77 @@ static void choose_share(struct thinning *t, const struct journal *j)
     for (size_t i = 0; i < t->size; i++) t->nodes[i].bytes = 0;
 }
 
-static enum record_verdict judge(void *ctx, const struct history_record *r)
+/* --- cutting --- */
+
+static struct record_verdict verdict_of(int kind)
+{
+    return (struct record_verdict){ .kind = kind };
+}
+
+/* Returns true once the account has used up its share. */
+static bool spend(const struct thinning *t, struct usage *u, const struct history_record *r)
+{
+    add_bytes(u, r->raw.len);
+    if (u->changes >= SHARE_CHANGES_MIN) return u->bytes > t->share;
+    if (r->kind != RECORD_ACL) u->changes++;
+    return false;
+}
+
+/* A directory needs only its newest marker. */
+static bool is_first_marker(struct thinning *t, struct bytes directory, uint64_t seed)
+{
+    struct usage *u = account_of(t, hash_keyed(directory, seed + ACCOUNT_MARKER) | 1, true);
+    const bool is_first = !u->is_cut;
+
+    u->is_cut = true;
+    return is_first;
+}
+
+static struct record_verdict judge_for_directory(struct thinning *t,
+                                                 const struct history_record *r, uint64_t seed)
+{
+    const struct bytes directory = charge_directories(t, r->path, 0, seed);
+
+    if (!spend(t, directory_account(t, r, directory, seed), r)) return verdict_of(VERDICT_KEEP);
+    struct usage *node = slot_of(t, hash_of(t, r, seed));
+
+    if (r->kind == RECORD_DELETE && node->hash != 0) node->is_cut = true; /* its changes go too */
+    if (!is_first_marker(t, directory, seed)) return verdict_of(VERDICT_DROP);
+    return (struct record_verdict){ VERDICT_THIN, (uint32_t) directory.len };
+}
+
+static struct record_verdict judge(void *ctx, const struct history_record *r)
 {
     const struct cut *cut = ctx;
-    struct usage *u = slot_of(cut->thinning, hash_of(cut->thinning, r, cut->seed));
+    struct thinning *t = cut->thinning;
 
-    if (u->hash == 0 || r->kind == RECORD_TREE_ACL) return VERDICT_KEEP;
-    if (u->is_cut) return VERDICT_DROP;
-    add_bytes(u, r->raw.len);
-    if (r->kind == RECORD_FORGOTTEN) {
-        u->is_cut = true;
-        return VERDICT_KEEP;
-    }
-    if (u->changes < SHARE_CHANGES_MIN) {
-        if (r->kind != RECORD_ACL) u->changes++;
-        return VERDICT_KEEP;
-    }
-    u->is_cut = u->bytes > cut->thinning->share;
-    return u->is_cut ? VERDICT_FORGET : VERDICT_KEEP;
+    if (record_is_thinning(r))
+        return verdict_of(is_first_marker(t, r->path, cut->seed) ? VERDICT_KEEP : VERDICT_DROP);
+    if (r->kind == RECORD_TREE_ACL) return verdict_of(VERDICT_KEEP);
+    struct usage *u = slot_of(t, hash_of(t, r, cut->seed));
+
+    if (u->is_cut) return verdict_of(VERDICT_DROP);
+    if (counts_for_directory(t, r)) return judge_for_directory(t, r, cut->seed);
+    if (u->hash == 0) return verdict_of(VERDICT_KEEP);
+    u->is_cut = r->kind == RECORD_FORGOTTEN || spend(t, u, r);
+    return verdict_of(u->is_cut && r->kind != RECORD_FORGOTTEN ? VERDICT_FORGET : VERDICT_KEEP);
 }
 
 static void begin(struct thinning *t, struct journal *j)
 {
     j->is_appending = false;
-    t->phase = THINNING_COUNTS;
+    t->phase = THINNING_SURVEYS;
     t->next = t->newest = j->segments[j->count - 1].number;
+    t->directories = mem_zalloc(DIRECTORY_SLOTS * sizeof t->directories[0]);
+    t->busy_bytes = j->limits.bytes / BUSY_PART;
     grow(t);
 }
 
 static void end_phase(struct thinning *t, struct journal *j)
 {
-    if (t->phase == THINNING_COUNTS) {
-        choose_share(t, j);
-        t->phase = THINNING_CUTS;
+    if (t->phase != THINNING_CUTS) {
+        if (t->phase == THINNING_COUNTS) choose_share(t, j);
+        t->phase++;
         t->next = t->newest;
         return;
     }
@@ -163,7 +276,7 @@ bool thinning_step(struct thinning *t, struct journal *j)
         return true;
     }
     t->next = j->segments[end - 1].number - 1;
-    if (t->phase == THINNING_COUNTS) count_segment(t, j, end - 1);
+    if (t->phase != THINNING_CUTS) count_segment(t, j, end - 1);
     else journal_rewrite(j, end - 1, judge, &(struct cut){ t, j->seed });
     return true;
 }

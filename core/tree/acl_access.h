@@ -9,6 +9,8 @@
 #include "core/tree/acl.h"
 #include "core/tree/permission.h"
 
+struct kv_view;
+
 /* On whose behalf a node is accessed. The zero value passes every ACL. */
 struct acl_subject {
     const struct permission_request *who; /* each principal of its chain must pass */
@@ -20,6 +22,11 @@ struct acl_subject {
  * holds with `access = permissive`. Adds to *steps as acl_allows() does. */
 bool acl_admits(struct acl_subject subject, struct bytes path, struct bytes acl,
                 unsigned permissions, uint64_t *steps);
+
+/* True if the subject may read `path`, `top` and every node between them that exists. Whatever lists
+ * the paths below `top` must check this, because a private directory hides the names below it. */
+bool acl_admits_below(struct acl_subject subject, struct kv_view *view, struct bytes top,
+                      struct bytes path, uint64_t *steps);
 
 /* True if not everybody may read a node with this ACL. */
 bool acl_is_private(struct bytes acl);

@@ -16,7 +16,6 @@ void priors_clear(struct priors *p)
 {
     if (p->all.cap > KEPT_BYTES) buf_fini(&p->all);
     buf_clear(&p->all);
-    p->overflowed = false;
     p->erasure = (struct bytes){ 0 };
 }
 
@@ -31,9 +30,9 @@ static void append(struct priors *p, struct kv_view *v, const struct op *op,
                    const struct node *n)
 {
     const bool replaces = op->kind == OP_SET || op->kind == OP_DELETE;
-    struct prior prior = { op->kind, op->path, op->data, *n };
+    struct prior prior = { op->kind, op->path, op->data, *n, replaces && p->all.len > PRIORS_BYTES_MAX };
 
-    if (replaces) CHECK(node_load_data(v, op->path, &prior.node));
+    if (replaces && !prior.lacks_data) CHECK(node_load_data(v, op->path, &prior.node));
     else prior.node.data = (struct bytes){ 0 };
     if (n->acl.len > 0 && op->kind != OP_DELETE && !acl_is_private(n->acl))
         prior.node.acl.len = 0;
@@ -49,8 +48,6 @@ void priors_add(struct priors *p, struct kv_view *v, const struct op *op,
     if (!node_has_history(op->path, n)) {
         if (op->kind == OP_CREATE && bytes_equal(op->path, BYTES_LIT(ERASURE_PATH)))
             p->erasure = op->data;
-    } else if (p->all.len > PRIORS_BYTES_MAX) {
-        p->overflowed = true;
     } else {
         append(p, v, op, n);
     }

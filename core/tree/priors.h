@@ -11,19 +11,22 @@
 #define ERASURES_PATH "/tidelock/history"
 #define ERASURE_PATH  ERASURES_PATH "/erase"
 
-enum { PRIORS_BYTES_MAX = 32 << 20 };
+enum {
+    DELETED_BYTES_MAX = 32 << 20, /* of data, in the subtree that one operation deletes */
+    PRIORS_BYTES_MAX = 2 * DELETED_BYTES_MAX,
+};
 
 struct prior {
     enum op_kind kind;       /* CREATE, SET or DELETE; TOUCH if it set an ACL */
     struct bytes path, data; /* of the op */
     /* Before the op; after it for CREATE and TOUCH. Only DELETE has an ACL that is not private. */
     struct node node;
+    bool lacks_data; /* the transaction has exceeded PRIORS_BYTES_MAX */
 };
 
 /* All zero is empty. */
 struct priors {
     struct buf all;
-    bool overflowed;      /* some are missing, because they exceed PRIORS_BYTES_MAX */
     struct bytes erasure; /* the data of ERASURE_PATH, if the transaction created it */
     struct kv_view *view; /* the state */
     int64_t time_ms;

@@ -6,6 +6,7 @@
 #include "core/tree/acl_access.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/path.h"
+#include "core/tree/priors.h"
 #include "core/tree/quota.h"
 #include "core/tree/transient.h"
 #include "core/tree/sequence.h"
@@ -54,6 +55,7 @@ static int walk_end(struct tx *t, struct tree_walk *w, int err)
 /* What the ops that are being gathered will cost: the meter charges them once they are appended. */
 struct estimate {
     uint64_t cost;
+    uint64_t data_bytes; /* that the history must record */
     struct buf parent; /* of the latest node, which most nodes share with their predecessor */
     uint64_t parent_cost;
 };
@@ -151,6 +153,12 @@ static int ask_to_delete(struct tx *t, struct bytes path, bool is_partial, struc
     if (err == 0 && is_partial) err = tx_ask_parent_acl(t, path);
     if (err != 0) return err;
     e->cost += cost_of_load(&n);
+    if (node_has_history(path, &n)) e->data_bytes += n.data.len;
+    if (e->data_bytes > DELETED_BYTES_MAX) {
+        tx_why(t, "the subtree must be deleted in smaller parts: it has more than %u bytes of data",
+               DELETED_BYTES_MAX);
+        return ERR_TOO_LARGE;
+    }
     if (node_linger_ms(n.life, n.life_ms) > 0 && n.owner != t->session) e->cost += COST_OF_LOCK_DELAY;
     estimate_parent(t, e, path);
     e->cost += tx_estimate_quotas(t, path) + cost_of_depth(path);
@@ -180,7 +188,7 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
 
     tree_walk_init(&w, tx_seek_view(t), top, BYTES_LIT(""));
     while (err == 0 && !deleted->more && tree_walk_up(&w)) {
-        const bool step_is_full = partly && (e.cost >= TX_STEP_COST_MAX ||
+        const bool step_is_full = partly && (e.cost >= TX_STEP_COST_MAX || e.data_bytes >= DELETED_BYTES_MAX / 16 ||
                                              (t->partly_max > 0 && deleted->nodes == t->partly_max));
 
         err = ask_to_delete(t, buf_bytes(&w.path), partly, &e);

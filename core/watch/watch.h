@@ -91,6 +91,7 @@ struct watch_firing {
     bool once;     /* the watch has gone */
     bool too_much; /* the watch ends instead of firing */
     bool tree;      /* of a watch of a TREE */
+    uint16_t path_len; /* of the watch */
     uint64_t since; /* the owner has seen up to this zxid without it */
 };
 

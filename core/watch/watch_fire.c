@@ -331,7 +331,7 @@ static inline void firing_add(struct watch_table *t, uint32_t place, uint32_t ev
 
     buf_reserve(&t->firings, sizeof(struct watch_firing));
     *(struct watch_firing *) (void *) (t->firings.ptr + t->firings.len) = (struct watch_firing){
-        w->id, event, w->value, w->once, too_much, w->what == WATCH_TREE, w->since
+        w->id, event, w->value, w->once, too_much, w->what == WATCH_TREE, w->path->len, w->since
     };
     t->firings.len += sizeof(struct watch_firing);
     if (w->once) watch_release(t, place); /* W3 */

@@ -81,12 +81,14 @@ struct host_stats {
     uint64_t calls, runs; /* a call that waits runs more than once */
     uint64_t waits;       /* runs that ended with a wait */
     uint64_t errors, over_budget;
+    uint64_t rejections; /* those errors that a correct function returns, as with tx:fail() */
     uint64_t fuel, fuel_max; /* of all runs; of the dearest */
     uint64_t time_ns;
     uint64_t rests;         /* how often it had to rest */
     int64_t rests_until_ms; /* the newest rest's end, UTC; 0: never */
-    struct bytes last_error; /* or why its writes were undone. That of a trigger or timer is
-                              * kept until another source succeeds. Borrowed until its next run */
+    struct bytes last_error; /* or why its writes were undone. Borrowed until its next run */
+    int64_t error_ms;        /* UTC */
+    bool is_rejection;       /* if not, it is kept until another source has run */
     const char *error_owner; /* who owned the recipe at the time of that error; may be "" */
 };
 

@@ -28,7 +28,7 @@ struct host_record {
     struct throttle *throttles; /* one for each user who has exceeded the budget */
     char error[HOST_ERROR_BYTES_MAX], error_owner[ACCESS_NAME_MAX + 1];
     uint64_t error_source; /* the hash of the source that failed so; 0: it was not its fault */
-    bool is_callers_error; /* a call failed, which may be due to its arguments */
+    bool is_callers_error; /* a call was rejected */
 };
 
 static bool is_of(const struct host_record *r, const struct script_call *call)
@@ -215,7 +215,8 @@ static void keep_error(struct host_record *r, const struct tx *tx, struct bytes 
     if (len > 0) memcpy(r->error, message.ptr, len);
     r->stats.last_error = bytes_of(r->error, len);
     r->error_source = source;
-    r->is_callers_error = false;
+    r->stats.error_ms = tx->time_ms;
+    r->stats.is_rejection = r->is_callers_error = false;
     host_owner_of(tx, bytes_of(r->name, r->recipe_len), r->error_owner);
 }
 
@@ -224,6 +225,22 @@ static void forget_error(struct host_record *r, struct bytes source)
 {
     if (r->stats.last_error.len == 0 || r->is_callers_error) return;
     if (r->error_source != hash_bytes(source, 0)) r->stats.last_error.len = 0;
+}
+
+/* Calls are rejected routinely, so neither they nor the runs after them hash the source. */
+static void note_failure(struct host_record *r, const struct tx *tx, const struct script_call *call,
+                         const struct script_result *out, struct bytes source)
+{
+    const bool is_rejection = call->event != NULL
+                                  ? out->code == ERR_REFUSED
+                                  : out->code != ERR_SCRIPT_FAILED && out->code != ERR_OVER_BUDGET;
+    const bool is_routine = is_rejection && call->event == NULL;
+
+    r->stats.rejections += is_rejection;
+    if (is_rejection && r->stats.last_error.len > 0 && !r->stats.is_rejection) return;
+    keep_error(r, tx, buf_bytes(&out->message), is_routine ? 0 : hash_bytes(source, 0));
+    r->stats.is_rejection = is_rejection;
+    r->is_callers_error = is_routine;
 }
 
 static void count_run(struct host_stats *s, const struct script_call *call,
@@ -245,14 +262,8 @@ void record_run(struct lua_host *h, struct host_record *r, const struct script_c
     if (r == NULL) r = record_make(h, call, out);
     if (r == NULL) return;
     count_run(&r->stats, call, out, facts->took_ns);
-    if (out->outcome != SCRIPT_ERROR) {
-        forget_error(r, facts->source);
-    } else {
-        /* Calls fail routinely, so neither they nor the runs after them hash the source. */
-        keep_error(r, h->frames[0].run.tx, buf_bytes(&out->message),
-                   call->event != NULL ? hash_bytes(facts->source, 0) : 0);
-        r->is_callers_error = call->event == NULL;
-    }
+    forget_error(r, facts->source);
+    if (out->outcome == SCRIPT_ERROR) note_failure(r, h->frames[0].run.tx, call, out, facts->source);
     if (out->outcome != SCRIPT_ERROR || out->code != ERR_OVER_BUDGET) return;
     r->stats.over_budget++;
     /* The triggers of a write share one budget, so another author's code may have spent it. */

@@ -93,9 +93,9 @@ static void put_value(struct buf *out, const struct api_request *q, const char *
 }
 
 static void put_change(struct buf *out, const struct api_request *q,
-                       const struct history_record *r)
+                       const struct history_record *r, bool has_values)
 {
-    json_text(out, "kind", bytes_str(history_kind_name(r->kind)));
+    json_text(out, "kind", bytes_str(history_kind_name(r)));
     json_id(out, "zxid", r->zxid);
     json_number(out, "time_ms", (int64_t) r->time_ms);
     if (r->kind == RECORD_GAP) json_number(out, "from_ms", (int64_t) r->ctime_ms);
@@ -103,6 +103,7 @@ static void put_change(struct buf *out, const struct api_request *q,
     json_text(out, "user", r->user);
     json_text(out, "client", r->client);
     json_text(out, "recipe", r->recipe);
+    if (!has_values) return;
     if (r->kind == RECORD_SET || r->kind == RECORD_DELETE) put_value(out, q, "old", r->old);
     if (r->kind == RECORD_SET || r->kind == RECORD_CREATE) put_value(out, q, "new", r->new);
 }
@@ -118,17 +119,19 @@ static void put_changes(struct buf *out, const struct api_request *q,
     api_list_begin(&list, q, out, "changes");
     for (struct reader all = reader_of(buf_bytes(&h->read.query.found));
          record_peek(&all, &r);) {
-        const bool is_decoded = record_decode_rest(&r);
+        const enum history_sight sight = record_decode_rest(&r)
+                                             ? history_read_sight(q->admin->service, &h->read, &r)
+                                             : HISTORY_HIDES;
 
         buf_clear(&next);
         buf_put_uint(&next, search_cursor_after(&r));
         buf_put_uint(&next, r.index);
-        if (!is_decoded || !history_read_shows(q->admin->service, &h->read, &r)) {
+        if (sight < HISTORY_SHOWS_CHANGE) {
             is_partial = true;
             continue;
         }
         api_list_row_begin(&list);
-        put_change(out, q, &r);
+        put_change(out, q, &r, sight == HISTORY_SHOWS_VALUES);
         api_list_row_end(&list);
     }
     api_list_end(&list, h->read.query.more ? buf_bytes(&next) : BYTES_LIT(""));

@@ -98,6 +98,20 @@ void acl_read_denial_text(struct buf *out, struct bytes path)
     buf_put_u8(out, '\0');
 }
 
+bool public_names_have(struct public_names *names, struct bytes path)
+{
+    uint64_t steps = 0;
+
+    if (path_is_root(path)) return true;
+    const struct bytes parent = path_parent(path);
+
+    if (bytes_equal(parent, buf_bytes(&names->parent))) return names->is_public;
+    buf_clear(&names->parent);
+    buf_put_bytes_raw(&names->parent, parent);
+    return names->is_public = acl_admits_below((struct acl_subject){ .is_anonymous = true },
+                                               names->view, BYTES_LIT("/"), parent, &steps);
+}
+
 /* --- events --- */
 
 bool conn_acl_may_hide(const struct conn *c, uint64_t zxid)
@@ -109,6 +123,11 @@ bool conn_acl_may_hide(const struct conn *c, uint64_t zxid)
            is_bound(c);
 }
 
+bool acls_may_be_unknown(const struct service *s)
+{
+    return s->has_lost_acls || s->config->zookeeper.host[0] != '\0';
+}
+
 /* Whether a private node may have been deleted or opened since `zxid`. The tally begins at the
  * server's start. Before that, the marker tells, or a ZooKeeper port if 0.4.0 wrote the log. */
 static bool may_have_lost_acls(const struct service *s, uint64_t zxid)
@@ -116,8 +135,7 @@ static bool may_have_lost_acls(const struct service *s, uint64_t zxid)
     const struct tree_tally *tally = driver_tally(s->driver);
 
     return zxid <= tally->private_deleted_zxid || zxid <= tally->acl_zxid ||
-           (zxid <= s->feed.recalled_zxid &&
-            (s->has_lost_acls || s->config->zookeeper.host[0] != '\0'));
+           (zxid <= s->feed.recalled_zxid && acls_may_be_unknown(s));
 }
 
 enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uint64_t zxid)
@@ -141,6 +159,53 @@ enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uin
         if (!is_creation && may_have_lost_acls(s, zxid)) return ACL_UNKNOWN;
     }
     return found && conn_acl_hides(c, e->path, &n) ? ACL_HIDES : ACL_SHOWS;
+}
+
+/* Finds the ACL that a directory above an event had in the transaction `zxid`. False: it is lost. */
+static bool find_acl_above(const struct service *s, struct bytes path, uint64_t zxid,
+                           struct bytes *acl)
+{
+    const bool is_live = s->feed.audience == WATCH_FIRE_LIVE;
+    struct node n;
+    const bool found =
+        (is_live && deletions_find(&driver_queries(s->driver)->machine->deletions, path, &n)) ||
+        node_read_head(driver_view(s->driver), path, &n);
+
+    *acl = found ? n.acl : (struct bytes){ 0 };
+    return is_live || (found && n.czxid <= zxid && n.aversion == 0) ||
+           !may_have_lost_acls(s, zxid);
+}
+
+bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid, struct bytes *open)
+{
+    struct bytes acl;
+
+    for (struct bytes path = e->path; !path_is_root(path);) {
+        path = path_parent(path);
+        if (open->len > 0 && path_is_within(*open, path)) break;
+        s->meter.steps += 1 + path.len / WATCH_STEP_BYTES;
+        if (!find_acl_above(s, path, zxid, &acl) || (acl.len > 0 && acl_is_private(acl)))
+            return true;
+    }
+    /* A transaction can replace an open directory with a private one. */
+    if (!path_is_root(e->path) && zxid != driver_tally(s->driver)->private_zxid)
+        *open = path_parent(e->path);
+    return false;
+}
+
+enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e, uint64_t zxid,
+                                      size_t top_len)
+{
+    struct node n = { 0 };
+
+    if (!is_bound(c)) return ACL_SHOWS;
+    for (struct bytes path = e->path; path.len > top_len;) {
+        path = path_parent(path);
+        meter_add(c, METER_NODE_STEPS / 2);
+        if (!find_acl_above(c->service, path, zxid, &n.acl)) return ACL_UNKNOWN;
+        if (conn_acl_hides(c, path, &n)) return ACL_HIDES;
+    }
+    return ACL_SHOWS;
 }
 
 /* --- changed ACLs --- */

@@ -40,6 +40,24 @@ enum acl_verdict {
 bool conn_acl_may_hide(const struct conn *c, uint64_t zxid);
 enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uint64_t zxid);
 
+/* A private directory also hides the events below it from a watch of a tree. False if no directory
+ * above the event can do that for any connection. *open is empty for a transaction's first event, and
+ * spares the others the directories that were already checked. */
+bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid, struct bytes *open);
+/* Checks the directories above the event whose paths have at least `top_len` bytes. */
+enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e, uint64_t zxid,
+                                      size_t top_len);
+
+/* Filters paths for a client that has not logged in. All zero but `view` is a new filter. */
+struct public_names {
+    struct kv_view *view;
+    struct buf parent; /* of the latest path; the caller frees it */
+    bool is_public;
+};
+bool public_names_have(struct public_names *names, struct bytes path);
+/* Whether a node may have had a private ACL that this server no longer has, or never had. */
+bool acls_may_be_unknown(const struct service *s);
+
 /* True if the connection must not resume a watch from `since`, because an ACL has changed. */
 bool conn_acl_changed_since(const struct conn *c, uint64_t since);
 /* Call before the events of each transaction. A changed ACL shows or hides nodes without an

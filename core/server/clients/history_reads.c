@@ -1,6 +1,7 @@
 #include "core/server/clients/history_reads.h"
 
 #include "core/base/errors.h"
+#include "core/server/clients/acl_reads.h"
 #include "core/tree/acl_access.h"
 #include "core/tree/path.h"
 
@@ -61,46 +62,54 @@ void history_reads_cancel(struct service *s)
     for (struct history_query *q; (q = history_cancel(s->history)) != NULL;) finish(s, q);
 }
 
-static bool admits(struct acl_subject subject, struct bytes path, struct bytes acl)
-{
-    uint64_t steps = 0;
-
-    return acl_admits(subject, path, acl, ACL_READ, &steps);
-}
-
-/* As in a listing, a private directory hides the names below it. */
-static bool passes_current_acls(struct kv_view *view, struct acl_subject subject,
-                                struct bytes top, struct bytes path)
+/* This server may have missed an ACL in a later gap. Only a node that still exists shows its ACL. */
+static bool may_have_missed_acl(const struct service *s, const struct history_read *read,
+                                const struct history_record *r)
 {
     struct node n;
 
-    for (;; path = path_parent(path)) {
-        if (node_read_head(view, path, &n) && !admits(subject, path, n.acl)) return false;
-        if (path.len <= top.len) return true;
-    }
+    return r->kind <= RECORD_DELETE && r->zxid < read->query.gap_zxid && acls_may_be_unknown(s) &&
+           !(node_read_head(driver_view(s->driver), r->path, &n) && n.czxid == r->czxid);
 }
 
-bool history_read_shows(struct service *s, const struct history_read *read,
-                        const struct history_record *r)
+static bool holds(struct acl_subject subject, unsigned permission, struct bytes path)
+{
+    const struct permission_request *who = subject.who;
+
+    return who == NULL || who->only_notes || who->may(who, permission, path);
+}
+
+enum history_sight history_read_sight(struct service *s, const struct history_read *read,
+                                      const struct history_record *r)
 {
     struct queries *q = driver_queries(s->driver);
+    struct kv_view *view = driver_view(s->driver);
     const struct bytes top = read->query.search.path;
     /* A gap has the search's path, and the erasure of an ancestor is shown with it. */
     const struct bytes path = r->path.len < top.len ? top : r->path;
     struct acl_subject subject = { .is_anonymous = permissions_is_anonymous(
                                        &q->permissions, q->machine->tally.access_zxid,
                                        read->key) };
-    const struct permission_request *who = queries_ask(q, read->key, (struct bytes){ 0 });
+    uint64_t steps = 0;
+    struct node n;
 
-    subject.who = who;
-    if (r->kind == RECORD_GAP || (who == NULL && !subject.is_anonymous)) return true;
-    if (who != NULL && !who->only_notes && !who->may(who, PERMISSION_READ, path))
-        return false;
-    return admits(subject, path, r->acl) &&
-           passes_current_acls(driver_view(s->driver), subject, top, path);
+    subject.who = queries_ask(q, read->key, (struct bytes){ 0 });
+    if (r->kind == RECORD_GAP || (subject.who == NULL && !subject.is_anonymous))
+        return HISTORY_SHOWS_VALUES;
+    if (!holds(subject, PERMISSION_READ, path) ||
+        !acl_admits(subject, path, r->acl, ACL_READ, &steps) ||
+        !acl_admits_below(subject, view, top, path, &steps))
+        return HISTORY_HIDES;
+    if (may_have_missed_acl(s, read, r) && !acl_admits(subject, path, ACL_OF_NOBODY, ACL_READ, &steps))
+        return HISTORY_LACKS_ACL;
+    const bool may_change = holds(subject, PERMISSION_WRITE, path) &&
+                            (!node_read_head(view, path, &n) ||
+                             acl_admits(subject, path, n.acl, ACL_WRITE, &steps));
+
+    return may_change ? HISTORY_SHOWS_VALUES : HISTORY_SHOWS_CHANGE;
 }
 
-const char *history_kind_name(enum record_kind kind)
+const char *history_kind_name(const struct history_record *r)
 {
     static const char *const names[] = {
         [RECORD_CREATE] = "create",       [RECORD_SET] = "set",
@@ -110,5 +119,5 @@ const char *history_kind_name(enum record_kind kind)
         [RECORD_TREE_ACL] = "acl",
     };
 
-    return names[kind];
+    return record_is_thinning(r) ? "thinned" : names[r->kind];
 }

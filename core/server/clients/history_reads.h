@@ -23,11 +23,19 @@ struct history_read {
 /* The caller sets `key`, `done` and the search, except for its `zxid`, `time_ms` and `first_zxid`.
  * Returns 0, ERR_BUSY, or ERR_CONFIG if this server keeps no history. */
 int history_read_start(struct service *s, struct history_read *read);
-/* Whether the user may now see a record that the search found. */
-bool history_read_shows(struct service *s, const struct history_read *read,
-                        const struct history_record *r);
+
+enum history_sight {
+    HISTORY_HIDES,
+    HISTORY_LACKS_ACL,    /* it is hidden, because only another server can decide */
+    HISTORY_SHOWS_CHANGE, /* who and when */
+    HISTORY_SHOWS_VALUES, /* the user may change the node */
+};
+
+/* What the user may now see of a record that the search found. */
+enum history_sight history_read_sight(struct service *s, const struct history_read *read,
+                                      const struct history_record *r);
 /* The word for a record's kind in the protocol. */
-const char *history_kind_name(enum record_kind kind);
+const char *history_kind_name(const struct history_record *r);
 
 void history_reads_turn(struct service *s);
 void history_reads_cancel(struct service *s);

@@ -9,6 +9,8 @@
 struct event_verdict {
     uint64_t zxid, rules;
     bool may;
+    uint64_t above_zxid; /* for which the next field was set */
+    bool above_may_hide;
 };
 
 static struct event_verdict *verdicts_for(struct buf *all, size_t events)
@@ -28,57 +30,80 @@ static bool may_read(struct permission_request *who, struct bytes path, uint64_t
     return may;
 }
 
-/* The firings of the first event. Returns their number, or 0 if the client must reload: it has
- * lost a watch's path, a hidden event has used up its watch, or it did not see all of a tree until now. */
-static size_t firings_check(const struct conn *c, const struct watch_firing *f,
-                            size_t count, uint64_t since, bool may)
-{
-    size_t i = 0;
+/* What the checks of one connection's firings in one transaction share. */
+struct firing_check {
+    const struct conn *conn;
+    struct permission_request *who;
+    uint64_t zxid, since, rules;
+    bool checks_acls;
+    struct bytes open; /* for acl_above_may_hide() */
+};
 
-    for (; i < count && f[i].event == f->event; i++) {
-        if (f[i].tree && f[i].since < since) return 0;
-        /* A ZooKeeper client may watch any path, so it must not notice a hidden event. */
-        if (!may && (f[i].once || (!f[i].tree && resumes_watches(c)))) return 0;
+static enum acl_verdict judge_event(const struct firing_check *k, const struct event *e,
+                                    struct event_verdict *v)
+{
+    if (k->who != NULL && !k->who->only_notes) {
+        if (k->rules == 0 || v->rules != k->rules || v->zxid != k->zxid)
+            v->may = may_read(k->who, e->path, &k->conn->service->meter.steps);
+        v->zxid = k->zxid;
+        v->rules = k->rules;
+        meter_add(k->conn, METER_PERMISSION_STEPS + e->path.len / (4 * WATCH_STEP_BYTES));
+        if (!v->may) return ACL_HIDES;
     }
-    return i;
+    return k->checks_acls ? conn_acl_judge(k->conn, e, k->zxid) : ACL_SHOWS;
+}
+
+/* ZooKeeper's recursive watches check only the node itself. */
+static enum acl_verdict judge_above(struct firing_check *k, const struct event *e,
+                                    struct event_verdict *v, const struct watch_firing *f)
+{
+    if (!f->tree || !resumes_watches(k->conn)) return ACL_SHOWS;
+    if (v->above_zxid != k->zxid) {
+        v->above_zxid = k->zxid;
+        v->above_may_hide = acl_above_may_hide(k->conn->service, e, k->zxid, &k->open);
+    }
+    return v->above_may_hide ? conn_acl_judge_above(k->conn, e, k->zxid, f->path_len) : ACL_SHOWS;
+}
+
+/* The client has lost a watch's path, a hidden event has used up its watch, or it did not see all of
+ * a tree until now. A ZooKeeper client may watch any path, so it must not notice a hidden event. */
+static bool needs_reload(const struct firing_check *k, const struct watch_firing *f,
+                         enum acl_verdict verdict)
+{
+    if (verdict == ACL_UNKNOWN || (f->tree && f->since < k->since)) return true;
+    return verdict == ACL_HIDES && (f->once || (!f->tree && resumes_watches(k->conn)));
 }
 
 bool visible_events_choose(const struct conn *c, uint64_t zxid,
                            const struct changes *changes,
                            const struct watch_firing **firings, size_t *count)
 {
-    const bool checks_acls = conn_acl_may_hide(c, zxid);
-    struct permission_request *who = conn_authorize(c);
-
-    if (who == NULL && !checks_acls) return true;
-    const uint64_t since = conn_permissions_since(c), rules = conn_rules_compilation(c);
+    struct firing_check k = { .conn = c, .zxid = zxid, .checks_acls = conn_acl_may_hide(c, zxid) };
     struct event_verdict *verdicts =
         verdicts_for(&c->service->verdicts, changes_count(changes));
     const struct watch_firing *f = *firings;
     struct buf *chosen = &c->service->chosen;
+    enum acl_verdict of_event = ACL_SHOWS;
     bool hides = false;
 
+    k.who = conn_authorize(c);
+    if (k.who != NULL || k.checks_acls) {
+        k.since = conn_permissions_since(c);
+        k.rules = conn_rules_compilation(c);
+    }
     buf_clear(chosen);
-    for (size_t i = 0, same; i < *count; i += same) {
-        const struct bytes path = changes_at(changes, f[i].event)->path;
+    for (size_t i = 0; i < *count; i++) {
+        const struct event *e = changes_at(changes, f[i].event);
         struct event_verdict *v = &verdicts[f[i].event];
 
-        if (rules == 0 || v->rules != rules || v->zxid != zxid)
-            *v = (struct event_verdict){ zxid, rules,
-                                         may_read(who, path, &c->service->meter.steps) };
-        const enum acl_verdict acl =
-            checks_acls && v->may ? conn_acl_judge(c, changes_at(changes, f[i].event), zxid)
-                                  : ACL_SHOWS;
-        const bool may = v->may && acl == ACL_SHOWS;
+        if (i == 0 || f[i].event != f[i - 1].event) of_event = judge_event(&k, e, v);
+        const enum acl_verdict verdict =
+            of_event == ACL_SHOWS ? judge_above(&k, e, v, &f[i]) : of_event;
 
-        if (acl == ACL_UNKNOWN) return false;
-        if (who != NULL && !who->only_notes)
-            meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
-        same = firings_check(c, &f[i], *count - i, since, may);
-        if (same == 0) return false;
-        if (may && hides) buf_put(chosen, &f[i], same * sizeof *f);
-        if (!may && !hides) buf_put(chosen, f, i * sizeof *f);
-        hides |= !may;
+        if (needs_reload(&k, &f[i], verdict)) return false;
+        if (verdict == ACL_SHOWS && hides) buf_put(chosen, &f[i], sizeof *f);
+        if (verdict == ACL_HIDES && !hides) buf_put(chosen, f, i * sizeof *f);
+        hides |= verdict == ACL_HIDES;
     }
     if (!hides) return true;
     *firings = (const struct watch_firing *) (const void *) chosen->ptr;

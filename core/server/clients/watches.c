@@ -18,6 +18,7 @@
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/visible_events.h"
 #include "core/state/state.h"
+#include "core/tree/priors.h"
 
 static uint64_t owner_of(const struct conn *c)
 {
@@ -501,6 +502,15 @@ static unsigned what_of(const struct watch_args *a)
     return (a->data ? WATCH_DATA : 0u) | (a->children ? WATCH_CHILDREN : 0u);
 }
 
+/* The log still has the values that `forget` has erased from the history. */
+static bool replays_erased_values(const struct service *s, const struct watch_args *a)
+{
+    struct node erasures;
+
+    return a->value && node_read_head(driver_view(s->driver), BYTES_LIT(ERASURES_PATH), &erasures) &&
+           a->since < erasures.pzxid;
+}
+
 static int arm(struct job *j, const struct watch_args *a)
 {
     struct service *s = j->conn->service;
@@ -526,6 +536,7 @@ static int arm(struct job *j, const struct watch_args *a)
     if (a->resumes && conn_acl_changed_since(j->conn, a->since)) return ERR_LAGGED;
     /* The log tells nobody what stood there before they were let in. */
     if (a->resumes && a->since < conn_permissions_since(j->conn)) return ERR_LAGGED;
+    if (a->resumes && replays_erased_values(s, a)) return ERR_LAGGED;
     if (a->resumes && !slow_watcher_may_resume(j->conn, a->since)) return ERR_LAGGED;
     watches_note_rules(j->conn);
     return feed_arm(&s->feed, &wish, driver_zxid(s->driver));

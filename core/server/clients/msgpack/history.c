@@ -110,13 +110,14 @@ static void put_text(struct buf *out, const char *name, struct bytes text)
     pack_message(out, text.len > 0 ? text : BYTES_LIT(""));
 }
 
-static void put_entry(struct buf *out, const struct history_record *r, struct bytes top)
+static void put_entry(struct buf *out, const struct history_record *r, struct bytes top,
+                      bool has_values)
 {
     const bool is_change = r->kind <= RECORD_DELETE, is_gap = r->kind == RECORD_GAP;
     const bool has_author = is_change || record_is_erasure(r);
 
-    pack_map(out, 4u + 2u * is_gap + 4u * has_author + 7u * is_change);
-    put_str(out, "kind", history_kind_name(r->kind));
+    pack_map(out, 4u + 2u * is_gap + 4u * has_author + is_change * (6u + has_values));
+    put_str(out, "kind", history_kind_name(r));
     put_text(out, "path", r->path.len < top.len ? top : r->path);
     put_uint(out, "zxid", r->zxid);
     put_uint(out, "time_ms", r->time_ms);
@@ -130,8 +131,12 @@ static void put_entry(struct buf *out, const struct history_record *r, struct by
     put_text(out, "recipe", r->recipe);
     put_uint(out, "session", r->session);
     if (!is_change) return;
-    put_data(out, "old", r->old);
-    put_data(out, "new", r->new);
+    if (has_values) {
+        put_data(out, "old", r->old);
+        put_data(out, "new", r->new);
+    } else {
+        put_bool(out, "hidden", true);
+    }
     put_int(out, "version", (int32_t) r->version);
     put_uint(out, "sequence", r->sequence);
     put_uint(out, "ttl", r->life == NODE_TTL ? r->life_ms : 0);
@@ -149,10 +154,11 @@ static void answer_page(struct conn *c, const struct asked *a)
 
     for (struct reader all = reader_of(buf_bytes(&q->found)); record_peek(&all, &r);
          last = r) {
-        const bool shows =
-            record_decode_rest(&r) && history_read_shows(c->service, &a->read, &r);
+        const enum history_sight sight =
+            record_decode_rest(&r) ? history_read_sight(c->service, &a->read, &r) : HISTORY_HIDES;
+        const bool shows = sight >= HISTORY_SHOWS_CHANGE;
 
-        if (shows) put_entry(&changes.items, &r, q->search.path);
+        if (shows) put_entry(&changes.items, &r, q->search.path, sight == HISTORY_SHOWS_VALUES);
         changes.count += shows;
         is_partial |= !shows;
     }
@@ -201,16 +207,18 @@ static void answer_value(struct conn *c, const struct asked *a)
     const struct search *q = &a->read.query.search;
     struct reader found = reader_of(buf_bytes(&a->read.query.found));
     struct history_record r = { 0 };
+    enum history_sight sight = HISTORY_SHOWS_VALUES;
     int code = 0;
 
     if (q->kind == SEARCH_AFTER_TIME && q->after < a->read.query.first_ms)
         return rpc_error(conn_out(c), a->msgid, ERR_BAD_OPTION, TOO_EARLY);
     if (!record_peek(&found, &r) || !record_decode_rest(&r) ||
-        (r.kind == RECORD_GAP && a->unchanged_code == 0 && a->mzxid < r.czxid)) {
+        (a->unchanged_code == 0 &&
+         (record_is_thinning(&r) || (r.kind == RECORD_GAP && a->mzxid < r.czxid)))) {
         code = a->unchanged_code;
         if (!a->is_null) r.old = a->data.len > 0 ? buf_bytes(&a->data) : BYTES_LIT("");
-    } else if (!history_read_shows(c->service, &a->read, &r)) {
-        code = ERR_NOT_PERMITTED;
+    } else if ((sight = history_read_sight(c->service, &a->read, &r)) < HISTORY_SHOWS_CHANGE) {
+        code = sight == HISTORY_HIDES ? ERR_NOT_PERMITTED : ERR_LAGGED;
     } else if (record_is_erasure(&r)) {
         return rpc_error(conn_out(c), a->msgid, ERR_LAGGED,
                          "lagged: an administrator has erased the history of that moment");
@@ -220,6 +228,9 @@ static void answer_value(struct conn *c, const struct asked *a)
         code =
             r.kind == RECORD_CREATE ? ERR_NO_NODE : check_creation(q, r.czxid, r.ctime_ms);
     }
+    if (code == 0 && sight != HISTORY_SHOWS_VALUES)
+        return rpc_error(conn_out(c), a->msgid, ERR_NOT_PERMITTED,
+                         "not_permitted: a past value needs the permission `write` on its path");
     (void) put_value(conn_out(c), a->msgid, code, r.old, q->zxid);
 }
 

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "core/server/clients/acl_reads.h"
+
 /* The limits of one report, which is sorted and printed in one loop iteration. */
 enum { WATCHED_MAX = 100000, PATHS_BYTES_MAX = 8 << 20 };
 
@@ -49,9 +51,15 @@ static int by_path(const void *a, const void *b)
     return (one->session > other->session) - (one->session < other->session);
 }
 
+bool zk_lists_path(const struct conn *c, struct public_names *names, struct bytes path)
+{
+    return c->service->config->access == ACCESS_CLOSED || public_names_have(names, path);
+}
+
 void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first)
 {
     struct watched_list l = { .asker = c };
+    struct public_names names = { .view = driver_view(c->service->driver) };
     const struct watched *last = NULL;
 
     watch_each(&c->service->feed.watches, add_watched, &l);
@@ -61,10 +69,14 @@ void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first)
     }
     if (l.count > 0)
         qsort(all, l.count, sizeof *all, sessions_first ? by_session : by_path);
-    for (uint32_t i = 0; i < l.count; last = &all[i++]) {
+    for (uint32_t i = 0; i < l.count; i++) {
         const struct watched *w = &all[i];
+
+        if (!zk_lists_path(c, &names, w->path)) continue;
         const bool same_path = last != NULL && bytes_equal(last->path, w->path);
         const bool same_session = last != NULL && last->session == w->session;
+
+        last = w;
         if (same_path && same_session) continue;
         if (sessions_first) {
             if (!same_session) buf_printf(out, "0x%016" PRIx64 "\n", w->session);
@@ -75,6 +87,7 @@ void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first)
         }
     }
     buf_printf(out, "\n");
+    buf_fini(&names.parent);
     buf_fini(&l.items);
     buf_fini(&l.paths);
 }

@@ -8,4 +8,9 @@
  * sorted and has no duplicates. */
 void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first);
 
+/* Whether a four-letter command may show the path. With `access = closed`, only administrators get
+ * paths. Otherwise anybody does, without a login. */
+struct public_names;
+bool zk_lists_path(const struct conn *c, struct public_names *names, struct bytes path);
+
 #endif
