@@ -8,6 +8,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/fields.h"
+#include "cli/common/confirm.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
@@ -103,15 +104,10 @@ int online_restore_confirm(const struct options *o, const char *given)
     const bool is_piped = strcmp(given, "-") == 0;
     const int fd = is_piped ? open("/dev/tty", O_RDONLY | O_CLOEXEC) : dup(STDIN_FILENO);
     const bool asks = fd >= 0 && isatty(fd) == 1;
-    char answer[16] = "";
+    const int status =
+        asks ? confirm_ask(o, fd)
+             : report_usage(o->command, "nothing was changed: pass --yes to apply the changes");
 
-    if (asks) fputs("Apply these changes? [y/N] ", stderr);
-    if (asks) (void) os_read(fd, answer, sizeof answer - 1);
     if (fd >= 0) close(fd);
-    if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0) return 0;
-    if (!asks)
-        return report_usage(o->command,
-                            "nothing was changed: pass --yes to apply the changes");
-    report_note(o->command, "nothing was changed");
-    return CLI_FAILED;
+    return status;
 }

@@ -15,7 +15,7 @@
 
 static bool note_change(void *has_change, const msgpack_object *entry)
 {
-    if (entry_is(entry, "gap")) return true;
+    if (entry_is(entry, "gap") || entry_is(entry, "thinned")) return true;
     *(bool *) has_change = true;
     return false;
 }

@@ -13,11 +13,14 @@
     "Long values are shortened. -o json prints one object per line, with whole values."
 
 #define REVERT_HELP                                                                         \
-    "Undoes the latest change of the node, including its deletion. With --at, it undoes\n"  \
-    "all changes after that moment. With --recursive, it does the same for the subtree.\n"  \
+    "Undoes the change with the ZXID that `tidelock history` prints, or with --at all\n"    \
+    "changes after a moment. FIRST..LAST names the steps of a large deletion. Without\n"    \
+    "either, it shows what undoing the latest change would do, and asks. Without a\n"       \
+    "terminal, it then prints the command to run, and exits with status 2.\n"               \
     "\n"                                                                                    \
-    "The writes are ordinary ones, which fail if somebody changes a node first. Without\n"  \
-    "--at, they are one transaction. With --at, you can repeat an interrupted revert.\n"    \
+    "A queue, lock, semaphore or ID sequence that is in use is skipped and named. So is\n"  \
+    "a node that has changed again, and the exit status is then 5. Repeating a revert\n"    \
+    "changes nothing, or continues it after an interruption.\n"                             \
     WRITE_HELP
 
 #define FORGET_HELP                                                                         \

@@ -18,7 +18,7 @@ struct history_text {
     const struct options *o;
     struct buf text;
     uint64_t left;
-    bool is_cut;
+    bool is_cut, has_hidden;
 };
 
 static void put_named(struct buf *text, const char *label, struct bytes name)
@@ -28,17 +28,31 @@ static void put_named(struct buf *text, const char *label, struct bytes name)
     escape_put(text, name);
 }
 
-static void put_value(struct buf *text, const char *label, struct bytes data)
+/* Omits the first `skipped` bytes. */
+static void put_value(struct buf *text, const char *label, struct bytes data, size_t skipped)
 {
-    const struct bytes shown = utf8_head(data, SHOWN_BYTES_MAX);
-
-    buf_printf(text, "    %s %s", label, data.ptr == NULL ? "null" : "\"");
-    if (data.ptr != NULL) {
-        escape_put(text, shown);
-        buf_put_u8(text, '"');
+    if (data.ptr == NULL) {
+        buf_printf(text, "    %s null\n", label);
+        return;
     }
-    if (shown.len < data.len) buf_printf(text, "... (%zu bytes)", data.len);
+    const struct bytes shown =
+        utf8_head(bytes_of(data.ptr + skipped, data.len - skipped), SHOWN_BYTES_MAX);
+
+    buf_printf(text, "    %s %s\"", label, skipped > 0 ? "..." : "");
+    escape_put(text, shown);
+    buf_put_u8(text, '"');
+    if (skipped + shown.len < data.len) buf_put_text(text, "...");
+    if (shown.len < data.len) buf_printf(text, " (%zu bytes)", data.len);
     buf_put_u8(text, '\n');
+}
+
+static void put_values(struct buf *text, const msgpack_object *entry)
+{
+    const struct bytes old = field_bytes(entry, "old"), new = field_bytes(entry, "new");
+    const size_t skipped = utf8_before_difference(old, new, SHOWN_BYTES_MAX);
+
+    if (!entry_is(entry, "create")) put_value(text, "old", old, skipped);
+    if (!entry_is(entry, "delete")) put_value(text, "new", new, skipped);
 }
 
 static void put_gap(struct buf *text, const msgpack_object *entry)
@@ -63,10 +77,9 @@ static void put_entry(struct buf *text, const msgpack_object *entry)
     put_named(text, "client", field_bytes(entry, "client"));
     put_named(text, "recipe", field_bytes(entry, "recipe"));
     buf_put_u8(text, '\n');
-    if (entry_is(entry, "set") || entry_is(entry, "delete"))
-        put_value(text, "old", field_bytes(entry, "old"));
-    if (entry_is(entry, "set") || entry_is(entry, "create"))
-        put_value(text, "new", field_bytes(entry, "new"));
+    if (entry_is_change(entry) && !field_is_true(entry, "hidden")) put_values(text, entry);
+    if (entry_is(entry, "thinned"))
+        buf_put_text(text, "    earlier creations and deletions here may have been discarded to save space\n");
     if (entry_is(entry, "gap")) put_gap(text, entry);
     if (entry_is(entry, "forgotten"))
         buf_put_text(
@@ -106,6 +119,7 @@ static bool list_entry(void *ctx, const msgpack_object *entry)
     l->is_cut = l->left == 0;
     if (l->is_cut) return false;
     l->left--;
+    l->has_hidden |= field_is_true(entry, "hidden");
     if (l->o->json) put_entry_json(&l->text, entry);
     else put_entry(&l->text, entry);
     return true;
@@ -135,6 +149,7 @@ int command_history(const struct options *o)
     if (status != 0) return status;
     if (l.is_cut)
         report_note(o->command, "there are older entries: raise --limit to see them");
+    if (l.has_hidden) report_note(o->command, "past values need the permission `write` on their path");
     if (e.is_partial) return listing_report_partial(o, o->words[0]);
     if (is_empty)
         report_note(o->command, "no changes are recorded for this path; ephemeral nodes, "

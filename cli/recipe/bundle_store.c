@@ -340,8 +340,10 @@ static int restore(struct folder_store *s, size_t i, uint64_t zxid)
     if (code == 0) code = migration_find(s->o, &s->remote, s->f->at[i].name, &migrates);
     if (code == 0 && migrates) put_migration_check(s, i);
     if (code == 0 && before.has_data) {
-        put_source(s, i, buf_bytes(&before.data));
-        s->done[i] = "put back";
+        if (migrates || !bytes_equal(buf_bytes(&before.data), buf_bytes(&s->stand[i].node.data))) {
+            put_source(s, i, buf_bytes(&before.data));
+            s->done[i] = "put back";
+        }
     } else if (code == 0 && s->stand[i].node.has_data) {
         put_delete(s, i);
         s->done[i] = "removed";
@@ -361,7 +363,21 @@ static int reject_late_abort(struct folder_store *s, uint64_t newest)
     return status;
 }
 
-int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t zxid)
+static int preview(struct folder_store *s, uint64_t newest, uint64_t *zxid)
+{
+    int status = reject_late_abort(s, newest);
+
+    if (status == 0 && s->ops_count == 0) status = tell(s);
+    for (size_t i = 0; i < s->f->count && status == 0; i++) {
+        if (s->done[i] == NULL) continue;
+        report_note(s->o->command, "%.*s would be %s", PRINTED(s->f->at[i].name), s->done[i]);
+        *zxid = newest - 1;
+    }
+    drop(s);
+    return status;
+}
+
+int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t *zxid)
 {
     int status = 0, code;
     struct folder_store *s = begin(o, f, &status);
@@ -373,13 +389,10 @@ int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t zx
     for (size_t i = 0; i < f->count; i++) {
         if (s->stand[i].since > newest) newest = s->stand[i].since;
     }
-    const uint64_t target = zxid != 0 || newest == 0 ? zxid : newest - 1;
+    const uint64_t target = *zxid != 0 || newest == 0 ? *zxid : newest - 1;
 
     for (size_t i = 0; i < f->count && code == 0; i++) {
         if (s->stand[i].since > target) code = restore(s, i, target);
     }
-    if (code == 0 && zxid == 0) status = reject_late_abort(s, newest);
-    if (status == 0) return finish(s, code);
-    drop(s);
-    return status;
+    return code == 0 && *zxid == 0 ? preview(s, newest, zxid) : finish(s, code);
 }

@@ -7,8 +7,8 @@
 /* Skips the recipes that are unchanged. Returns the exit status. */
 int bundle_put(const struct options *o, const struct bundle *f);
 
-/* Restores the versions that were in place after the transaction `zxid`. If it is 0, undoes the
- * latest change, so a second rollback undoes the first. Returns the exit status. */
-int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t zxid);
+/* Restores the versions that were in place after the transaction *zxid. If it is 0, it only shows
+ * what undoing the latest change would do, and sets *zxid unless that is nothing. Returns the exit status. */
+int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t *zxid);
 
 #endif

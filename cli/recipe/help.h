@@ -60,9 +60,10 @@
     "The servers keep the current version and the 20 previous versions."
 
 #define RECIPE_ROLLBACK_HELP \
-    "Restores the previous version of the recipe. To restore another version, pass its\n"   \
-    "ZXID, as shown by `tidelock recipe history`. The replaced version is added to the\n"   \
-    "history.\n"                                                                            \
+    "Restores the version with the ZXID that `tidelock recipe history` shows. The\n"        \
+    "replaced version is added to the history. Without a ZXID, it proposes the previous\n"  \
+    "version, and asks. Without a terminal, it then prints the command to run, and exits\n" \
+    "with status 2.\n"                                                                      \
     "\n"                                                                                    \
     "To undo the latest `tidelock recipe put DIR`, pass the same directory, such as\n"      \
     "./recipes. All of its recipes are restored in one transaction, and recipes that were\n" \

@@ -6,6 +6,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
 #include "cli/commands.h"
+#include "cli/common/confirm.h"
 #include "cli/common/fetch.h"
 #include "cli/recipe/bundle_store.h"
 #include "cli/common/json.h"
@@ -211,44 +212,62 @@ static int find_newest(const struct options *o, struct remote *remote, uint64_t 
     return code;
 }
 
-static int reject_late_abort(const struct options *o, struct remote *remote, uint64_t zxid)
-{
-    if (o->words_count > 1) return 0;
-    return migration_reject_late_abort(o, remote, bytes_str(o->words[0]), 0, zxid);
-}
-
-static int rollback(const struct options *o, struct remote *remote, const char *path)
+/* Storing the same source again would add a version, so it is left out. */
+static int restore(const struct options *o, struct remote *remote, const char *path, uint64_t zxid)
 {
     struct version v = { 0 };
-    uint64_t zxid;
-    int status = read_zxid(o, &zxid), code = 0;
+    struct fetched_node now = { 0 };
+    const int code = find_version(o, remote, path, zxid, &v);
+    int status = 0;
 
-    if (status != 0) return status;
-    if (zxid == 0) code = find_newest(o, remote, &zxid);
-    if (code == 0 || code == ERR_NO_NODE) status = reject_late_abort(o, remote, zxid);
-    if (status != 0) return status;
-    if (code == 0 && zxid == 0) code = ERR_NO_NODE;
-    if (code == 0) code = find_version(o, remote, path, zxid, &v);
-    if (code == ERR_NO_NODE) {
-        status = fail_no_version(o);
-    } else if (code != 0) {
-        status = ask_fail(o, code, remote->message);
+    if (code != 0) {
+        status = code == ERR_NO_NODE ? fail_no_version(o) : ask_fail(o, code, remote->message);
+    } else if (fetch_node(o, remote, &now, "%s", path) == 0 &&
+               bytes_equal(buf_bytes(&now.data), buf_bytes(&v.node.data))) {
+        report_note(o->command, "there is nothing to undo: %s already has that source", o->words[0]);
     } else {
         status = recipe_store(o, remote, path, buf_bytes(&v.node.data));
     }
+    buf_fini(&now.data);
     buf_fini(&v.node.data);
     return status;
 }
 
-static int rollback_folder(const struct options *o)
+static int rollback(const struct options *o, struct remote *remote, const char *path)
 {
-    struct bundle *f = calloc(1, sizeof *f);
-    uint64_t zxid = 0;
-    int status = f == NULL ? CLI_FAILED : bundle_open(o, o->words[0], f);
+    uint64_t zxid;
+    const int status = read_zxid(o, &zxid);
 
-    if (status == 0) status = read_zxid(o, &zxid);
+    return status != 0 ? status : restore(o, remote, path, zxid);
+}
+
+/* Shows the previous version. Returns the exit status. */
+static int propose(const struct options *o, uint64_t *zxid)
+{
+    struct remote remote;
+    int code = remote_open(&remote, o, 0), status;
+
+    if (code != 0) return ask_fail(o, code, remote.message);
+    code = find_newest(o, &remote, zxid);
+    if (code == 0 || code == ERR_NO_NODE)
+        status = migration_reject_late_abort(o, &remote, bytes_str(o->words[0]), 0, *zxid);
+    else status = ask_fail(o, code, remote.message);
+    if (status == 0 && *zxid == 0) status = fail_no_version(o);
+    remote_close(&remote);
+    if (status == 0)
+        report_note(o->command, "%s would return to its previous version, %llu", o->words[0],
+                    (unsigned long long) *zxid);
+    return status;
+}
+
+/* With *zxid 0, it only shows what would be restored, and sets *zxid unless that is nothing. */
+static int rollback_folder(const struct options *o, uint64_t *zxid)
+{
+    struct bundle *f = mem_zalloc(sizeof *f);
+    int status = bundle_open(o, o->words[0], f);
+
     if (status == 0) status = bundle_rollback(o, f, zxid);
-    if (f != NULL) bundle_close(f);
+    bundle_close(f);
     free(f);
     return status;
 }
@@ -256,6 +275,20 @@ static int rollback_folder(const struct options *o)
 /* A recipe has no slash in its name, so ./NAME is the folder. */
 int command_recipe_rollback(const struct options *o)
 {
-    if (strchr(o->words[0], '/') != NULL) return rollback_folder(o);
-    return recipe_with(o, SESSION_TIMEOUT_DEFAULT_MS, rollback);
+    const bool is_folder = strchr(o->words[0], '/') != NULL;
+    struct options named = *o;
+    char text[24];
+    uint64_t zxid;
+    int status = read_zxid(o, &zxid);
+
+    if (status == 0 && zxid == 0 && (is_folder || recipe_name_is_legal(bytes_str(o->words[0])))) {
+        status = is_folder ? rollback_folder(o, &zxid) : propose(o, &zxid);
+        if (status != 0 || zxid == 0) return status;
+        snprintf(text, sizeof text, "%llu", (unsigned long long) zxid);
+        named.words[named.words_count++] = text;
+        status = confirm_undo(o, text);
+    }
+    if (status != 0) return status;
+    return is_folder ? rollback_folder(o, &zxid)
+                     : recipe_with(&named, SESSION_TIMEOUT_DEFAULT_MS, rollback);
 }
