@@ -1,5 +1,7 @@
 """command.py -- the command line as a test sees it: exit status, output, one line of error."""
 import json
+import re
+import shlex
 import subprocess
 
 from tidelock import TIDELOCK, same
@@ -11,6 +13,18 @@ def cli(*args, data=b""):
     """(exit status, standard output, standard error)"""
     done = subprocess.run([TIDELOCK, *args], input=data, capture_output=True, timeout=30)
     return done.returncode, done.stdout.decode(), done.stderr.decode()
+
+
+def advice_in(text):
+    """The arguments of the last command that a message tells the operator to run."""
+    return shlex.split(re.findall(r"run `tidelock ([^`]+)`", text)[-1])
+
+
+def named(*args, run=cli):
+    """The arguments with which `revert` or `recipe rollback` carries out what it proposes."""
+    done = run(*args)
+    same(done[0], USAGE, "status of the proposal (%s)" % done[-1])
+    return advice_in(done[-1])
 
 
 def fails(status, part, *args, data=b""):

@@ -8,6 +8,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import zk_client  # noqa: E402
+from command import named  # noqa: E402
 from secured import Secured  # noqa: E402
 from tidelock import PATIENT, Server, begin, refusal, rule, run, same, wait_for  # noqa: E402
 from writers import Writer, get_on, stop_all  # noqa: E402
@@ -24,6 +25,10 @@ cluster.cli("create", "/app", check=True)
 
 def cli(*words, user="web"):
     return cluster.cli(*words, user=user, check=True)[1]
+
+
+def revert(*words):
+    return cli(*named("revert", *words, run=lambda *w: cluster.cli(*w, user="web")))
 
 
 def history(path, server=0, **options):
@@ -61,8 +66,8 @@ def two_commands_name_the_culprit_and_restore_the_values_after_a_leader_kill():
               ("set", "/app/colour", "web", b"blue", b"red")])
         assert server == leader or entries[0]["client"] == "deploy@host:1", entries
     assert "user web" in cli("history", "/app/size")
-    same(cli("revert", "/app/colour"), "set /app/colour\n")
-    same(cli("revert", "/app/size"), "create /app/size\n")
+    same(revert("/app/colour"), "set /app/colour\n")
+    same(revert("/app/size"), "create /app/size\n")
     same((cli("get", "/app/colour"), cli("get", "/app/size")), ("blue", "7"))
 
 
@@ -99,7 +104,40 @@ def a_recipe_is_named_and_an_id_sequence_is_not_reverted():
         cli("call", "id.next", '{"path": "/app/ids"}')
     wait_for(lambda: history("/app/ids", 1)[0]["recipe"] == "id.next", "the recipe is named")
     status, text = cluster.cli("revert", "/app/ids", user="web")
-    assert status != 0 and "must not go back" in text, text
+    assert status != 0 and "it is an ID sequence" in text, text
+
+
+@rule
+def a_reader_sees_who_and_when_but_no_past_value():
+    cluster.add_user("reader", "read /app/motd")
+    with cluster.connect("web") as web, cluster.connect("reader") as c:
+        first = web.call("create", "/app/motd", b"secret")["zxid"]
+        second = web.call("set", "/app/motd", b"hello")["zxid"]
+        changes = c.call("history", "/app/motd")["changes"]
+        same([(e["user"], e["hidden"], "old" in e or "new" in e) for e in changes],
+             [("web", True, False)] * 2)
+        same(refusal(c, "history.get", "/app/motd", zxid=first), "not_permitted")
+        same(c.call("history.get", "/app/motd", zxid=second)["data"], b"hello")
+        same(cluster.cli("revert", "/app/motd", str(second), user="reader")[0], 6)
+
+
+@rule
+def a_watch_replays_no_value_from_before_an_erasure():
+    with cluster.root() as root:
+        before = root.call("create", "/app/replayed", b"")["zxid"]
+        root.call("set", "/app/replayed", b"secret")
+        root.call("set", "/app/replayed", b"")
+        erased = root.call("history.erase", "/app/replayed")["zxid"]
+        same(refusal(root, "watch", "/app/replayed", 1, value=True, since=before), "lagged")
+        root.call("watch", "/app/replayed", 2, value=True, since=erased)
+
+
+@rule
+def a_change_at_the_end_of_a_long_value_is_shown():
+    cli("create", "/app/long", "x" * 1000 + "one")
+    cli("set", "/app/long", "x" * 1000 + "two")
+    text = cli("history", "/app/long", "--limit", "1")
+    assert 'xone" (1003 bytes)' in text and 'xtwo" (1003 bytes)' in text, text
 
 
 @rule
@@ -224,22 +262,43 @@ def a_kill_during_writes_loses_no_change():
         same(values, [b"%d" % number for number in range(writer.done, -1, -1)])
 
 
+def force_snapshot(prefix):
+    """For the last server, which is down."""
+    with cluster.root() as root:
+        for number in range(40):
+            root.call("create", "%s%d" % (prefix, number), b"x" * 500000)
+    for server in cluster.servers[:2]:
+        server.end()  # it flushes, so no transaction follows its snapshot
+    cluster.servers = [Server(*old.process.args[1:], log=old.log) for old in cluster.servers]
+    cluster.wait_current()
+
+
 @rule
 def a_snapshot_brings_an_erasure_without_a_later_request():
     cli("create", "/app/key", "swordfish")
     wait_for(lambda: stores(2, b"swordfish"), "it is stored")
     cluster.servers[2].end()
     cluster.cli("forget", "/app/key", check=True)
-    with cluster.root() as root:
-        for number in range(40):
-            root.call("create", "/busy/large%d" % number, b"x" * 500000)
-    for server in cluster.servers[:2]:
-        server.end()  # it flushes, so no transaction follows its snapshot
-    cluster.servers = [Server(*old.process.args[1:], log=old.log) for old in cluster.servers]
-    cluster.wait_current()
+    force_snapshot("/busy/large")
     assert "installed a peer's snapshot" in cluster.servers[2].text()
     wait_for(lambda: not stores(2, b"swordfish"), "it is erased", 20)
     same(kinds("/app/key", 2), ["gap"])
+
+
+@rule
+def a_server_that_may_have_missed_an_acl_hides_the_past_of_deleted_nodes():
+    with cluster.connect("web") as c:
+        zxid = c.call("create", "/app/missed", b"password")["zxid"]
+        c.call("set", "/app/missed", b"")
+        c.call("create", "/app/kept", b"open")
+    wait_for(lambda: stores(2, b"/app/kept"), "it is stored")
+    cluster.servers[2].end()
+    protect_and_delete("/app/missed", [(31, b"ip", b"127.0.0.1")])
+    force_snapshot("/busy/larger")
+    with cluster.connect("web", 2) as c:
+        assert "password" not in repr(c.call("history", "/app/missed"))
+        same(refusal(c, "history.get", "/app/missed", zxid=zxid), "lagged")
+        assert "open" in repr(c.call("history", "/app/kept"))
 
 
 @rule
@@ -249,7 +308,7 @@ def the_commands_ask_other_servers_about_a_gap():
     new = ("--servers", cluster.addresses[2])
     same(cli("history", "/app/colour", *new).count(" user web"), len(changes))
     same(cli("get", "/app/colour", "--at", str(changes[1]["zxid"]), *new), "red")
-    same(cli("revert", "/app/colour", *new), "set /app/colour\n")
+    same(revert("/app/colour", *new), "set /app/colour\n")
 
 
 run(cluster.log_tails)

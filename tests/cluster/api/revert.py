@@ -1,12 +1,14 @@
 """revert.py -- `tidelock revert` restores subtrees, and a mistake or a repetition loses no node."""
 import os
-import re
+import pty
+import subprocess
 import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from command import advice_in  # noqa: E402
 from secured import Secured  # noqa: E402
-from tidelock import PATIENT, Session, begin, refusal, rule, run, same  # noqa: E402
+from tidelock import PATIENT, TIDELOCK, Session, begin, refusal, rule, run, same  # noqa: E402
 
 REPLACER = """
 local m = { on = { { path = "/app/race/a", react = "_replace" } } }
@@ -22,6 +24,7 @@ cluster = Secured(1, *PATIENT)
 cluster.add_user("web", "read,create,write,delete /app")
 cluster.cli("create", "/app", check=True)
 root = cluster.root()
+worker = Session([cluster.socket_of(0)], timeout_ms=120000)
 
 
 def cli(*words):
@@ -34,8 +37,17 @@ def fails(status, *words):
     return done[1]
 
 
-def advice_in(text):
-    return re.findall(r"run `tidelock (revert [^`]+)`", text)[0].split()
+def undo(*words):
+    """Runs the command that a revert without a named change proposes."""
+    return cli(*advice_in(fails(2, "revert", *words)))
+
+
+def call(function, path, **args):
+    return worker.write("call", function, dict(args, path=path))["value"]
+
+
+def mark_moment():
+    return str(root.call("set", "/app", b"")["zxid"])
 
 
 def nodes(top):
@@ -60,7 +72,7 @@ def a_deleted_subtree_of_several_pages_returns():
         c.call("multi", [["create", "/app/tree/n%d" % i, b"%d" % i] for i in range(120)])
         before = [(n["path"], n["data"]) for n in c.call("tree", "/app/tree", data=True)["nodes"]]
         zxid = c.call("delete_tree", "/app/tree")["zxid"]
-        same(len(cli("revert", "/app/tree", "--recursive").splitlines()), 121)
+        same(len(undo("/app/tree", "--recursive").splitlines()), 121)
         after = c.call("tree", "/app/tree", data=True)["nodes"]
         same([(n["path"], n["data"]) for n in after], before)
         assert "nothing to undo" in cli("revert", "/app/tree", "--recursive", "--at", str(zxid - 1))
@@ -87,13 +99,14 @@ def numbered_nodes_return_and_their_numbers_are_not_issued_again():
 @rule
 def a_revert_invents_no_parent_and_does_not_undo_a_part_of_a_deletion():
     with cluster.connect("web") as c:
-        zxid = c.call("create", "/app/up/per/leaf", b"1", parents=True)["zxid"]
-        c.call("delete", "/app/up/per/leaf")
+        c.call("create", "/app/up/per/leaf", b"1", parents=True)
+        first = c.call("delete", "/app/up/per/leaf")["zxid"]
         cli("set", "/app/up", "between the steps")
-        c.call("delete_tree", "/app/up")
-        steps = "--recursive --at %d" % zxid
+        last = c.call("delete_tree", "/app/up")["zxid"]
+        steps = "%d..%d --recursive" % (first, last)
         for words, advice in ((["/app/up/per/leaf"], "`tidelock revert /app/up --recursive`"),
-                              (["/app/up", "--recursive"], steps), (["/app/up"], steps)):
+                              (["/app/up", "--recursive"], steps),
+                              (["/app/up", str(last), "--recursive"], steps)):
             status, text = cluster.cli("revert", *words, user="web")
             assert status != 0 and advice in text, text
             same(refusal(c, "get", "/app/up"), "no_node")
@@ -112,28 +125,103 @@ def a_revert_spares_a_node_that_is_created_again_meanwhile():
     root.call("create", "/app/race/b", b"")
     root.call("create", "/tidelock/recipes/replacer", REPLACER.encode(), parents=True)
     status, text = cluster.cli("revert", "/app/race", "--recursive", "--at", str(zxid))
-    assert status != 0 and "created again" in text, text
+    assert status == 5 and "/app/race/b is not reverted" in text, text
     same(cli("get", "/app/race/b"), "somebody else's")
 
 
 @rule
-def a_revert_without_a_moment_is_one_transaction_and_its_repetition_deletes_nothing():
-    create("/app/twice", 800)
-    root.call("delete_tree", "/app/twice")
-    cli("revert", "/app/twice", "--recursive")
-    same(root.call("stat", "/app/twice/799")["stat"]["czxid"],
-         root.call("stat", "/app/twice")["stat"]["czxid"])
-    text = fails(5, "revert", "/app/twice", "--recursive")
-    same(children("/app/twice"), 800)
-    cli(*advice_in(text))
-    same(refusal(root, "get", "/app/twice"), "no_node")
+def a_revert_undoes_only_the_named_change_and_only_once():
+    for name in "ab":
+        root.call("create", "/app/once/" + name, b"good", parents=True)
+    mistake = str(root.call("set", "/app/once/a", b"bad")["zxid"])
+    root.call("set", "/app/once/b", b"somebody else's")
+    command = "revert", "/app/once", mistake, "--recursive"
+    same(cli(*command), "set /app/once/a\n")
+    assert "nothing to undo" in cli(*command)
+    root.call("set", "/app/once/a", b"bad")
+    assert "/app/once/a is not reverted" in fails(5, *command)
+    same(list(nodes("/app/once").values()), [None, b"bad", b"somebody else's"])
+    assert "no recorded change" in fails(4, "revert", "/app/once/b", mistake)
 
 
 @rule
-def a_revert_of_several_transactions_needs_a_moment_and_continues_when_it_is_repeated():
+def a_terminal_is_asked():
+    root.call("create", "/app/asked", b"good")
+    root.call("set", "/app/asked", b"bad")
+    for answer, status, value in ((b"n\n", 1, "bad"), (b"y\n", 0, "good")):
+        ours, theirs = pty.openpty()
+        os.write(ours, answer)
+        done = subprocess.run([TIDELOCK, "--servers", cluster.socket_of(0), "revert", "/app/asked"],
+                              stdin=theirs, capture_output=True, text=True, check=False)
+        os.close(ours)
+        os.close(theirs)
+        same((done.returncode, cli("get", "/app/asked")), (status, value), done.stderr)
+        assert "set /app/asked" in done.stdout and "[y/N]" in done.stderr, done
+
+
+@rule
+def a_configuration_returns_as_one_thing_and_keeps_its_versions():
+    call("config.put", "/app/config", data="last 1")
+    moment = mark_moment()
+    call("config.put", "/app/config", data="last 2")
+    same(cli("revert", "/app/config", "--recursive", "--at", moment), "set /app/config\n")
+    same([call("config.get", "/app/config")[key] for key in ("version", "data")], [3, "last 1"])
+    before = nodes("/app/config")
+    root.call("delete_tree", "/app/config")
+    same(undo("/app/config"), "create /app/config\n")
+    same(nodes("/app/config"), before)
+
+
+@rule
+def a_deleted_sequence_and_queue_return_without_what_was_used():
+    call("id.next", "/app/shop/ids")
+    for value in ("paid", "open"):
+        call("queue.add", "/app/shop/jobs", value=value, id=value)
+    moment = mark_moment()
+    call("id.next", "/app/shop/ids", count=99)
+    same(call("queue.take", "/app/shop/jobs")["value"], "paid")
+    cli("delete", "/app/shop", "--recursive")
+    call("lock.acquire", "/app/shop/lock")  # it creates a temporary /app/shop
+    same(cli("revert", "/app/shop", "--recursive", "--at", moment),
+         "set /app/shop\ncreate /app/shop/ids\ncreate /app/shop/jobs\n")
+    same(call("id.next", "/app/shop/ids")["first"], 101)
+    same(call("queue.take", "/app/shop/jobs")["value"], "open")
+    text = cli("revert", "/app/shop", "--recursive", "--at", moment)
+    assert "/app/shop/jobs is not reverted" in text and "/app/shop/ids is not" in text, text
+    same(call("queue.take", "/app/shop/jobs", **{"try": True}), None)
+
+
+@rule
+def a_recipe_is_known_by_its_mark_and_look_alikes_are_ordinary_nodes():
+    root.call("create", "/tidelock/recipes/desk", b"""return { book = function(tx, args)
+      tx:claim(args.path) tx:create(args.path .. "/seats/" .. args.seat, "", { parents = true })
+    end }""", parents=True)
+    call("desk.book", "/app/own/desk", seat="1")
+    root.call("create", "/app/own/items/limit", b"limit 1", parents=True)
+    moment = mark_moment()
+    call("desk.book", "/app/own/desk", seat="2")
+    root.call("set", "/app/own/items/limit", b"limit 2")
+    text = cli("revert", "/app/own", "--recursive", "--at", moment)
+    assert "/app/own/desk is not reverted" in text, text
+    same((children("/app/own/desk/seats"), cli("get", "/app/own/items/limit")), (2, "limit 1"))
+
+
+@rule
+def a_deletion_of_more_data_than_one_transaction_records_is_undone():
+    root.call("create", "/app/heavy", b"")
+    for number in range(36):
+        root.call("create", "/app/heavy/%d" % number, b"%d" % (number % 10) * 1000000)
+    same(refusal(root, "delete_tree", "/app/heavy"), "too_large")
+    cli("delete", "/app/heavy", "--recursive")
+    undo("/app/heavy", "--recursive")
+    same((children("/app/heavy"), root.call("get", "/app/heavy/7")["data"]), (36, b"7" * 1000000))
+
+
+@rule
+def a_revert_of_several_transactions_continues_when_it_is_repeated():
     create("/app/large", 1500)
     root.call("delete_tree", "/app/large")
-    command = advice_in(fails(5, "revert", "/app/large", "--recursive"))
+    command = advice_in(fails(2, "revert", "/app/large", "--recursive"))
     same(refusal(root, "get", "/app/large"), "no_node")
     root.call("create", "/tidelock/recipes/stopper", b"""return {
       on = { { path = "/app/large/999", validate = "_stop" } },
@@ -148,14 +236,14 @@ def a_revert_of_several_transactions_needs_a_moment_and_continues_when_it_is_rep
 
 
 @rule
-def a_held_lock_stops_a_revert_only_after_the_values_have_returned():
+def a_held_lock_is_named_and_the_values_return():
     zxid = root.call("create", "/app/held/a", b"good", parents=True)["zxid"]
     root.call("set", "/app/held/a", b"bad")
     root.call("create", "/app/held/locks", b"")
     holder = Session([cluster.socket_of(0)])
     holder.write("call", "lock.acquire", {"path": "/app/held/locks/l"})
-    text = fails(5, "revert", "/app/held", "--recursive", "--at", str(zxid))
-    assert "not_empty" in text and "partly applied, to 1 of 2 nodes" in text, text
+    text = cli("revert", "/app/held", "--recursive", "--at", str(zxid))
+    assert "/app/held/locks is not reverted" in text, text
     same(cli("get", "/app/held/a"), "good")
 
 
@@ -188,11 +276,12 @@ def a_subtree_returns_without_its_erased_nodes():
     root.call("delete_tree", "/app/some")
     for path in ("pw", "dir"):
         root.call("history.erase", "/app/some/" + path)
-    text = cli(*advice_in(fails(4, "revert", "/app/some/a")))
+    command = advice_in(fails(2, *advice_in(fails(4, "revert", "/app/some/a"))))
+    text = cli(*command)
     assert "/app/some/pw is not reverted" in text and "/app/some/dir is not" in text, text
     same(list(nodes("/app/some")), ["/app/some", "/app/some/a"])
     root.call("create", "/app/some/dir", before["/app/some/dir"])
-    cli(*advice_in(text))
+    cli(*command)
     del before["/app/some/pw"]
     same(nodes("/app/some"), before)
 
@@ -203,7 +292,7 @@ def an_erased_value_is_not_guessed_from_later_changes():
     at = str(root.call("create", "/app/later/pw", b"1")["zxid"])
     root.call("set", "/app/later/pw", b"2")
     root.call("history.erase", "/app/later/pw")
-    assert "may include its latest change" in fails(1, "revert", "/app/later", "--recursive")
+    assert "/app/later/pw is not reverted" in fails(2, "revert", "/app/later", "--recursive")
     root.call("history.erase", "/app/later")
     root.call("multi", [["set", "/app/later/pw", b"3"], ["set", "/app/later/a", b"3"]])
     cli("revert", "/app/later", "--recursive", "--at", at)

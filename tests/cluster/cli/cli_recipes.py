@@ -13,7 +13,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (PATIENT, TIDELOCK, Cluster, Connection, adopt, begin, make_folder, rule, run,
                       same, wait_for)
-from command import CONFLICT, FAILED, NOT_FOUND, OK, USAGE, answers, cli, fails, prints
+from command import CONFLICT, FAILED, NOT_FOUND, OK, USAGE, answers, cli, fails, named, prints
 
 begin(120)
 cluster = Cluster(3, *PATIENT)
@@ -94,15 +94,16 @@ def old_versions_are_listed_and_come_back():
     for n, version in enumerate(versions, 1):
         prints(numbered(n), "recipe", "show", "v", str(version["zxid"]))
     fails(NOT_FOUND, "no such version", "recipe", "show", "v", "5")
-    prints("v 3\n", "recipe", "rollback", "v")
+    prints("v 3\n", *named("recipe", "rollback", "v"))
     prints("2\n", "call", "v.f")
     prints("v 4\n", "recipe", "rollback", "v", str(versions[0]["zxid"]))
     prints("1\n", "call", "v.f")
+    assert "nothing to undo" in cli("recipe", "rollback", "v", str(versions[0]["zxid"]))[2]
     fails(NOT_FOUND, "no such version", "recipe", "rollback", "v", "5")
     fails(USAGE, "given as a zxid", "recipe", "rollback", "v", "x")
     prints("", "recipe", "rm", "v")
     assert cli("recipe", "history", "v")[1].endswith(" removed\n")
-    prints("v 0\n", "recipe", "rollback", "v")
+    prints("v 0\n", *named("recipe", "rollback", "v"))
     prints("1\n", "call", "v.f")
     prints("", "recipe", "rm", "v")
 
@@ -156,7 +157,7 @@ def a_folder_is_stored_and_put_back_as_one():
     fails(FAILED, "called: a recipe must return a table", "recipe", "put", folder, "--untested")
     prints("22\n", "call", "uses.f")
     for value in ("11\n", "22\n", "11\n"):
-        same(cli("recipe", "rollback", folder)[0], OK, "rollback")
+        same(cli(*named("recipe", "rollback", folder))[0], OK, "rollback")
         prints(value, "call", "uses.f")
     for name in ("uses", "code", "called"):
         prints("", "recipe", "rm", name)

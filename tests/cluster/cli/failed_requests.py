@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import CONFLICT, FAILED, OK, USAGE, cli, fails, prints  # noqa: E402
+from command import CONFLICT, FAILED, OK, USAGE, cli, fails, named, prints  # noqa: E402
 from scripted_cluster import Rejection, ScriptedCluster  # noqa: E402
 from tidelock import TIDELOCK, begin, make_folder, rule, run, same  # noqa: E402
 
@@ -32,7 +32,7 @@ for recipe in "ab":
         source.write(SOURCE)
 
 PRINTING = ("user can ann read /a", "user list", "user refused", "user add ann --to -",
-            "user add ann --cert a -o json", "recipe put d", "recipe rollback ./d",
+            "user add ann --cert a -o json", "recipe put d", "recipe rollback ./d 19",
             "recipe profile r.f", "call r.f --explain", "call r.f --log", "recipe log -o json",
             "upgrade status")
 SILENT = ("user remove ann", "user allow ann read /a")
@@ -97,17 +97,17 @@ def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
     restore, remove = ["set", RECIPES + "a", b"first", 3], ["delete", RECIPES + "b", 4]
     deliberate = ["check", RECIPES + "a"]  # it permits a source that was replaced
     reset()
-    prints("a put back\nb removed\n", "recipe", "rollback", "./d")
+    prints("a put back\nb removed\n", *named("recipe", "rollback", "./d"))
     same(operations(), [[deliberate, restore, remove]])
     reset({MIGRATIONS + "a": (b"", {"czxid": 51})})
-    cli("recipe", "rollback", "./d")
+    cli(*named("recipe", "rollback", "./d"))
     same(operations(), [[["check", MIGRATIONS + "a"], deliberate, restore, remove]])
     for zxid, expected in (("20", []), ("10", [[deliberate, restore, remove]]),
                            ("9", [[["delete", RECIPES + "a", 3], remove]])):
         reset({MIGRATIONS + "a.failed": (b"", {"mzxid": 21})})
         same((cli("recipe", "rollback", "./d", zxid)[0], operations()), (OK, expected), zxid)
     reset({HISTORY + "a/%020d" % 20: (b"never", {})})
-    cli("recipe", "rollback", "./d")
+    cli(*named("recipe", "rollback", "./d"))
     same(operations(), [[deliberate, restore, remove]])
 
 
@@ -118,12 +118,12 @@ def a_rollback_after_a_failed_migration_advises_the_version_before_it():
           "triggered an automatic rollback. To restore an even older version, run "
           "`tidelock recipe rollback ./d 19`\n", "recipe", "rollback", "./d")
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 20})})
-    same(cli("recipe", "rollback", "./d")[0], OK)
+    same(named("recipe", "rollback", "./d"), ["recipe", "rollback", "./d", "19"])
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
     fails(CONFLICT, "triggered an automatic rollback\n", "recipe", "rollback", "b")
     # The stamp says that the source of `b` is still the version of zxid 5.
     reset({HISTORY + "b": (b"20 5 0 0 0", {})})
-    prints("a put back\nb unchanged\n", "recipe", "rollback", "./d")
+    prints("a put back\nb unchanged\n", *named("recipe", "rollback", "./d"))
 
 
 @rule
@@ -186,7 +186,7 @@ def a_put_names_each_removed_function_that_a_timer_calls_once():
     assert ("a: the recipe or one of its libraries could not be read, so its pending timers "
             "were not checked" in cli("recipe", "put", "d")[2])
     reset({LATER + "b.retry": (None, {"numChildren": 1})})
-    same(cli("recipe", "rollback", "./d")[2],
+    same(cli("recipe", "rollback", "./d", "19")[2],
          "tidelock: recipe rollback: b: discarded 1 pending one-shot timer\n")
     cluster.respond("multi", {"zxid": 50})
 

@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from command import advice_in  # noqa: E402
 from tidelock import TIDELOCK, Cluster, begin, free_port, make_folder, rule, run, same  # noqa: E402
 
 # They act on installed hosts, which tests/lib/packaged_machines.py simulates.
@@ -193,6 +194,8 @@ def every_command_prints_only_json():
     for line in LINES:
         words = shlex.split(line.lstrip("-~ ").format_map(values))
         status, out, err = output_of(words, line[0] == "~")
+        if "to do this, run" in err and is_json(out):
+            status, out, err = output_of(advice_in(err), False)
         succeeded = status == 0 or status <= 2 and any(c in line for c in REPORTS_BY_STATUS)
         if not succeeded or not is_json(out) or (not out and line[0] != "-"):
             wrong.append("%s: status %d: %r %r" % (line, status, out[:200], err[-300:]))

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import CONFLICT, FAILED, OK, USAGE, answers, cli, fails, prints  # noqa: E402
+from command import CONFLICT, FAILED, OK, USAGE, answers, cli, fails, named, prints  # noqa: E402
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from tidelock import (TIDELOCK, Connection, Server, begin, free_port, make_folder,  # noqa: E402
                       refusal, rule, run, same, wait_for)
@@ -122,9 +122,13 @@ def a_rollback_reverts_exactly_the_last_put():
     same(stored, {"zxid": native.call("stat", "/tidelock/recipes/new")["stat"]["mzxid"],
                   "recipes": [{"name": name, "changed": name != "same"} for name in names]})
     prints("changed unchanged\nnew unchanged\nsame unchanged\n", "recipe", "put", folder)
-    prints("changed put back\nnew removed\nsame unchanged\n", "recipe", "rollback", folder)
+    rollback = named("recipe", "rollback", folder)
+    same([value_of(name) for name in names], [3, 3, 1])
+    prints("changed put back\nnew removed\nsame unchanged\n", *rollback)
+    prints("changed unchanged\nnew unchanged\nsame unchanged\n", *rollback)
     same([value_of(name) for name in names], [2, None, 1])
-    prints("changed put back\nnew put back\nsame unchanged\n", "recipe", "rollback", folder)
+    prints("changed put back\nnew put back\nsame unchanged\n",
+           *named("recipe", "rollback", folder))
     same([value_of(name) for name in names], [3, 3, 1])
     prints("never unchanged\n", "recipe", "rollback", bundle(never=recipe(1)))
 
@@ -150,7 +154,8 @@ def an_abort_undoes_the_whole_put_including_added_recipes():
     with subprocess.Popen([TIDELOCK, "recipe", "put", folder], stderr=subprocess.DEVNULL) as put:
         try:
             wait_for(lambda: cli("stat", "/tidelock/migrations/slow")[0] == OK, "it migrates")
-            same(cli("recipe", "rollback", folder)[:2], (OK, "extra removed\nslow put back\n"))
+            same(cli(*named("recipe", "rollback", folder))[:2],
+                 (OK, "extra removed\nslow put back\n"))
             same(put.wait(30), FAILED)
         finally:
             put.kill()
@@ -167,7 +172,8 @@ def a_change_reports_the_timers_that_it_discards_or_breaks():
         cli("recipe", "put", timed("_a"))
         for _ in range(2):
             cli("call", "timed.f")
-        assert "timed: discarded 2 pending one-shot timers" in cli("recipe", *removal)[2]
+        words = named("recipe", *removal) if removal[0] == "rollback" else ("recipe", *removal)
+        assert "timed: discarded 2 pending one-shot timers" in cli(*words)[2]
     cli("recipe", "put", timed("_a", "_b"))
     cli("call", "timed.f")
     prints("timed stored\n", "recipe", "put", timed("_a"))

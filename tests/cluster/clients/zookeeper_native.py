@@ -4,6 +4,7 @@ Method: one open server, whose only administrator uses the admin socket, and one
 """
 import json
 import os
+import socket
 import struct
 import subprocess
 import sys
@@ -212,6 +213,34 @@ def watches_snapshots_and_replays_omit_private_nodes():
         assert "secret" not in notes(live)
         same(refusal(late, "watch", "/a", 2, recursive=True, value=True, since=since), "lagged")
         assert "secret" not in notes(late)
+
+
+@rule
+def a_private_directory_hides_the_names_below_it_from_watches_and_four_letter_commands():
+    create("/h/private", protection=acl((ALL, b"ip", b"127.0.0.1")))
+    with Connection(address) as live, Connection(address) as late, Connection(address) as inner:
+        since = live.call("watch", "/h", 1, recursive=True, value=True)["zxid"]
+        inner.call("watch", "/h/private/d", 1, recursive=True)
+        root.call("create", "/h/private/d/customer", b"", parents=True)
+        root.call("set", "/h/private/d/customer", b"s3cret")
+        root.call("create", "/h/open", b"")
+        late.call("watch", "/h", 1, recursive=True, value=True, since=since)
+        assert "customer" in notes(inner)
+        owner = zk.Client([port])
+        for path in "/h/private/d/customer2", "/h/visible":
+            same(owner.do(zk.CREATE, zk.create(path, b"", zk.EPHEMERAL))[0], zk.OK)
+            same(owner.do(zk.EXISTS, zk.seen(path, True))[0], zk.OK)
+        for word in b"dump", b"wchp", b"wchc":
+            with socket.create_connection(port.split(":"), 10) as connection:
+                connection.sendall(word)
+                text = connection.makefile().read()
+            assert "/h/visible" in text and "customer" not in text, text
+        owner.drop()
+        seen = notes(late)
+        assert "/h/open" in seen and "private" not in seen, seen
+        root.call("delete_tree", "/h/private")
+        seen = notes(live)
+        assert "/h/open" in seen and "private" not in seen and "lagged" not in seen, seen
 
 
 @rule

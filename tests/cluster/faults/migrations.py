@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import CONFLICT, FAILED, OK, answers, cli, fails  # noqa: E402
+from command import CONFLICT, FAILED, OK, answers, cli, fails, named  # noqa: E402
 from tidelock import (PATIENT, TIDELOCK, Cluster, Session, begin, make_folder, rule,  # noqa: E402
                       run, same, wait_for)
 
@@ -79,7 +79,7 @@ def put_and_doctor_show_progress_and_a_rollback_aborts() -> None:
     assert "wallet: migrating to data version 2 (steps: " in put.stderr.readline()
     report = cli("doctor")[1]
     assert "recipe wallet: migrating" in report and "recipe rollback wallet" in report, report
-    status, _, said = cli("recipe", "rollback", "wallet")
+    status, _, said = cli(*named("recipe", "rollback", "wallet"))
     assert status == OK and "was aborted" in said, said
     assert "aborted by a rollback" in put.communicate(timeout=60)[1]
     same(put.returncode, FAILED)

@@ -126,7 +126,9 @@ def a_user_without_access_to_the_root_is_told_what_it_may_read() -> None:
 
 @rule
 def the_history_of_a_node_needs_the_permission_to_read_it() -> None:
-    same(api("history?path=/apps/open", "web")["changes"][0]["new"]["data"], "value")
+    same(api("history?path=/apps/open", "ann")["changes"][0]["new"]["data"], "value")
+    change = api("history?path=/apps/open", "web")["changes"][0]
+    same((change["kind"], "new" in change), ("create", False), "what a reader sees")
     for path, user in (("/apps/secret", "web"), ("/missing", "web"), ("/apps/open", "oncall")):
         same(get("/api/history?path=" + path, bearer(user))[0], 403, path)
 

@@ -13,6 +13,7 @@ from typing import Any, Dict, List, NamedTuple, Tuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
+from command import advice_in  # noqa: E402
 from secured import Secured  # noqa: E402
 from tidelock import TIDELOCK, Cluster, Connection, begin, free_port, rule, run, same  # noqa: E402
 
@@ -219,6 +220,8 @@ def check(number: int, case: Case, needs: str) -> None:
     for step in case.setup:
         cluster.cli(*fill(step).split(), check=True)
     command = fill(case.command)
+    if command.startswith(("revert", "recipe rollback")):
+        command = " ".join(advice_in(cluster.cli(*command.split())[1]))
     permissions = [(word, where) for words, where in re.findall(r"`(\S+) (\S+)`", fill(needs))
                    for word in words.split(",")]
     if needs == "Any user" and "tester.access" not in command:

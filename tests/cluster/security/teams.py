@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from command import named  # noqa: E402
 from secured import Secured  # noqa: E402
 from tidelock import PATIENT, TIDELOCK, begin, rule, run, same, wait_for  # noqa: E402
 
@@ -31,6 +32,10 @@ def says(user: str, *words: str) -> str:
 
 def status(user: str, *words: str) -> int:
     return cluster.cli(*words, user=user)[0]
+
+
+def roll_back(user: str, name: str) -> str:
+    return says(user, *named("recipe", "rollback", name, run=lambda *w: cluster.cli(*w, user=user)))
 
 
 def write(name: str, source: str) -> str:
@@ -71,12 +76,12 @@ def a_team_manages_its_recipes_and_sees_no_others() -> None:
     for version in 1, 2:
         put("pay", "pay_a", "return { f = function() return %d end }" % version)
     same(len(says("pay", "recipe", "history", "pay_a").splitlines()), 2, "the versions")
-    says("pay", "recipe", "rollback", "pay_a")
+    roll_back("pay", "pay_a")
     same(says("pay", "call", "pay_a.f"), "1\n", "the result after the rollback")
     write("both/pay_lib", "return { f = function() return 3 end }")
     write("both/pay_a", "return { f = require('pay_lib').f }")
     says("pay", "recipe", "put", "./both")
-    says("pay", "recipe", "rollback", "./both")
+    roll_back("pay", "./both")
     listed = says("pay", "recipe", "list")
     assert "pay_a" in listed and "ads_a" not in listed, listed
     for words in (("show", "ads_a"), ("history", "ads_a"), ("rm", "ads_a"), ("put", "ads_a.lua")):
@@ -186,7 +191,7 @@ def a_team_sees_its_migration_fail_and_aborts_it() -> None:
     report = cluster.cli("call", "--read", "pay_m.f", "--timeout", "2500ms", user="pay")[1]
     assert "pay_m: the recipe's data is being migrated" in report, report
     same(status("ads", "recipe", "rollback", "pay_m"), NOT_PERMITTED, "another team's rollback")
-    assert "was aborted" in says("pay", "recipe", "rollback", "pay_m")
+    assert "was aborted" in roll_back("pay", "pay_m")
     same(says("pay", "call", "pay_m.f") + says("pay", "get", "/pay/m"), "restored\nold", "the end")
     says("pay", "recipe", "rm", "pay_m")
 

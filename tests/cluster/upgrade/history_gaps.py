@@ -6,6 +6,7 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from command import advice_in  # noqa: E402
 from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import Connection, begin, refusal, rule, run, same, wait_for, wait_reads  # noqa: E402
 
@@ -74,10 +75,9 @@ def a_subtree_that_is_deleted_soon_after_a_gap_is_reverted():
     tidelock("create", "/newer/a", "2", "--parents")
     for top in "/newer", "/older":
         tidelock("delete", top, "--recursive")
-        done = tidelock("revert", top, "--recursive")
-        if top == "/older" and done.returncode != 0:  # the gap might hide an earlier step
-            at = done.stderr.split()[-1].strip("`")
-            done = tidelock("revert", top, "--recursive", "--at", at)
+        proposal = tidelock("revert", top, "--recursive").stderr
+        assert top == "/older" or "earlier steps" not in proposal, proposal
+        done = tidelock(*advice_in(proposal))
         same((done.returncode, tidelock("get", top + "/a").stdout), (0, "2"), done.stderr)
 
 

@@ -135,14 +135,113 @@ static void what_a_limit_removes_is_reported_as_a_gap(void)
     for (unsigned i = 0; i < 5000; i++) {
         snprintf(path, sizeof path, "/n%u", i);
         change(OP_CREATE, path, "");
+        change(OP_SET, path, "no account has more than its share");
         if (i % 50 == 49) settle(0);
     }
     OK(history.journal.bytes <= LIMIT_BYTES);
-    STR(kinds("/first", false), "g");
-    STR(kinds(path, false), "cg");
+    STR(kinds("/first", false), "fg");
+    STR(kinds(path, false), "scfg");
     settle(zxid + AGE_MS + 1);
     IS(history.journal.bytes, 0);
     STR(kinds(path, false), "g");
+    end();
+}
+
+/* The letter, as in kinds(), of the entry that decides the node's value after a transaction. */
+static char first_after(const char *path, uint64_t after)
+{
+    const struct search q = {
+        .path = bytes_str(path), .zxid = zxid, .kind = SEARCH_AFTER_ZXID, .after = after
+    };
+    struct buf found = { 0 };
+    struct history_record r = { 0 };
+
+    (void) memory_history_search(&history, &q, &found);
+    struct reader all = reader_of(buf_bytes(&found));
+
+    (void) record_peek(&all, &r);
+    buf_fini(&found);
+    return " csdafeeag"[r.kind];
+}
+
+static void nodes_with_unique_names_do_not_push_out_a_quiet_one(void)
+{
+    char directory[32], path[48];
+
+    begin();
+    change(OP_CREATE, "/jobs", "");
+    change(OP_CREATE, "/jobs/setting", "good");
+    const uint64_t good = zxid;
+
+    for (unsigned i = 0; i < 6000; i++) {
+        snprintf(directory, sizeof directory, "/jobs/id-%x", i);
+        snprintf(path, sizeof path, "%s/state", directory);
+        change(OP_CREATE, directory, "");
+        change(OP_CREATE, path, "new");
+        change(OP_SET, path, "done");
+        change(OP_DELETE, path, "");
+        change(OP_DELETE, directory, "");
+        if (i == 100) change(OP_DELETE, "/jobs/setting", "");
+        if (i % 10 == 0) settle(0);
+    }
+    OK(history.journal.bytes <= LIMIT_BYTES);
+    IS(first_after("/jobs/setting", good), 'd');
+    IS(first_after("/jobs/id-0/state", good + 2), 'f'); /* not "it did not exist" */
+    IS(first_after(path, zxid - 3), 's');
+    end();
+}
+
+static void a_file_that_is_deleted_while_it_is_written_gives_no_other_value(void)
+{
+    begin();
+    change(OP_CREATE, "/a", "0");
+    settle(0);
+    history.journal.is_appending = false;
+    change(OP_SET, "/a", "1");
+    settle(0);
+    const struct journal *j = &history.journal;
+
+    j->files.remove(j->files.ctx, j->segments[j->count - 1].number);
+    j->segments[j->count - 1].extents[0].bytes += 1 << 20; /* the next block begins an extent */
+    change(OP_SET, "/a", "2");
+    memory_history_store(&history, true);
+    j->segments[j->count - 1].extents[0].bytes = j->segments[j->count - 1].extents[1].offset;
+    IS(first_after("/a", 1), 'g');
+    end();
+}
+
+static void a_transaction_or_a_burst_that_is_too_large_costs_only_its_own_history(void)
+{
+    enum { VALUE_BYTES = 1 << 20, COUNT = PRIORS_BYTES_MAX / VALUE_BYTES + 2 };
+    uint8_t *value = mem_zalloc(VALUE_BYTES);
+    struct op ops[COUNT + 1];
+
+    begin();
+    for (size_t i = 0; i <= COUNT; i++)
+        ops[i] = (struct op){ .kind = OP_SET,
+                              .path = i < COUNT ? BYTES_LIT("/large") : BYTES_LIT("/last"),
+                              .data = bytes_of(value, VALUE_BYTES) };
+    change(OP_CREATE, "/quiet", "1");
+    change(OP_CREATE, "/large", "");
+    change(OP_CREATE, "/last", "");
+    apply(ops, COUNT + 1);
+    apply(ops, 1);
+    change(OP_SET, "/quiet", "2");
+    IS(first_after("/last", 3), 'f');
+    IS(first_after("/large", 4), 'f');
+    STR(kinds("/quiet", false), "sc");
+    free(value);
+    end();
+}
+
+static void a_state_without_a_transaction_does_not_date_the_history(void)
+{
+    begin();
+    zxid = 100;
+    recorder_reach(&history.recorder, &state.view, zxid, 0);
+    change(OP_CREATE, "/a", "");
+    settle(0);
+    IS(journal_first_ms(&history.journal, BYTES_LIT(""), 100), 101);
     end();
 }
 
@@ -424,6 +523,10 @@ int main(void)
 {
     TEST(a_busy_node_does_not_push_out_a_quiet_one);
     TEST(what_a_limit_removes_is_reported_as_a_gap);
+    TEST(nodes_with_unique_names_do_not_push_out_a_quiet_one);
+    TEST(a_file_that_is_deleted_while_it_is_written_gives_no_other_value);
+    TEST(a_transaction_or_a_burst_that_is_too_large_costs_only_its_own_history);
+    TEST(a_state_without_a_transaction_does_not_date_the_history);
     TEST(missed_transactions_and_failed_writes_leave_gaps);
     TEST(an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all);
     TEST(a_later_acl_protects_earlier_values_after_the_deletion);
