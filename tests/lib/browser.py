@@ -29,11 +29,11 @@ def skip_without_browser() -> None:
 
 
 class Browser:
-    def __init__(self) -> None:
+    def __init__(self, *more_flags: str) -> None:
         flags = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
                  "--disable-background-networking", "--disable-component-update", "--disable-sync",
                  "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                 "--remote-debugging-pipe", "--user-data-dir=" + make_folder()]
+                 "--remote-debugging-pipe", "--user-data-dir=" + make_folder(), *more_flags]
         if os.geteuid() == 0:
             flags.append("--no-sandbox")  # it does not start as root otherwise
         self.process = subprocess.Popen(

@@ -148,7 +148,10 @@ static void put_functions(struct buf *out, const struct api_request *q)
         json_number(out, "over_budget", (int64_t) f.over_budget);
         json_number(out, "time_us", (int64_t) (f.time_ns / 1000));
         json_number(out, "rests_until_ms", f.rests_until_ms);
+        json_number(out, "rejections", (int64_t) f.rejections);
         json_text(out, "last_error", f.last_error);
+        json_number(out, "error_ms", f.error_ms);
+        json_bool(out, "is_rejection", f.is_rejection);
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');
@@ -156,7 +159,11 @@ static void put_functions(struct buf *out, const struct api_request *q)
 
 /* --- routes --- */
 
-enum { NEEDS_MONITOR = 1, NEEDS_LEADER = 2 };
+enum {
+    NEEDS_MONITOR = 1,
+    NEEDS_LEADER = 2,
+    TAKES_SERVER = 4 /* ?server=ID replaces the leader */
+};
 
 static const struct route {
     const char *path;
@@ -170,7 +177,7 @@ static const struct route {
     { "/api/locks", NEEDS_MONITOR | NEEDS_LEADER, api_locks },
     { "/api/deadlocks", NEEDS_MONITOR | NEEDS_LEADER, api_deadlocks },
     { "/api/waiting", NEEDS_MONITOR | NEEDS_LEADER, api_waiting },
-    { "/api/recipes", NEEDS_MONITOR | NEEDS_LEADER, put_functions },
+    { "/api/recipes", NEEDS_MONITOR | NEEDS_LEADER | TAKES_SERVER, put_functions },
     { "/api/clients", NEEDS_MONITOR, api_clients },
     { "/api/care", NEEDS_MONITOR, api_maintenance },
     { "/api/busy", NEEDS_MONITOR, api_hot_paths },
@@ -194,6 +201,21 @@ bool api_needs_leader(const struct api_request *q)
     const struct route *route = route_of(q);
 
     return route != NULL && (route->needs & NEEDS_LEADER) != 0 && is_permitted(route, q);
+}
+
+uint32_t api_named_server(const struct api_request *q)
+{
+    const struct route *route = route_of(q);
+    uint32_t id = 0;
+
+    if (route == NULL || (route->needs & TAKES_SERVER) == 0) return 0;
+    const struct bytes text = http_raw_value(q->http, "server");
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] < '0' || text.ptr[i] > '9' || id > NODES_MAX) return 0;
+        id = 10 * id + (uint32_t) (text.ptr[i] - '0');
+    }
+    return id <= NODES_MAX ? id : 0;
 }
 
 int api_fail(struct buf *out, int status, const char *error)

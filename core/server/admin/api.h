@@ -17,6 +17,8 @@ struct api_request {
 
 /* True if only the leader has the data of this route, and the user may see it. */
 bool api_needs_leader(const struct api_request *q);
+/* The server that the request asks in the leader's place, or 0. */
+uint32_t api_named_server(const struct api_request *q);
 /* Appends "{" and the fields of the response, and returns the HTTP status. Unless that is 200,
  * the field "error" has the reason. */
 int api_answer(const struct api_request *q, struct buf *body);

@@ -34,7 +34,10 @@ void api_fetch_respond(struct admin *a, uint32_t from, struct bytes request)
 
     r.query = read_bytes(&in, HTTP_HEAD_BYTES_MAX);
     if (in.bad) return;
-    const bool can = driver_status(a->driver).serving && !admin_slice_is_spent(a);
+    const bool is_named =
+        api_named_server(&(struct api_request){ .admin = a, .http = &r }) != 0;
+    const bool can =
+        (is_named || driver_status(a->driver).serving) && !admin_slice_is_spent(a);
 
     buf_put_u8(&note, NOTE_API_RESPONSE);
     buf_put_uint(&note, number);
@@ -51,19 +54,19 @@ void api_fetch_respond(struct admin *a, uint32_t from, struct bytes request)
 
 /* --- the server that got the request --- */
 
-static void ask_leader(struct api_fetch *f, struct admin *a, const struct api_request *q,
-                       uint32_t leader)
+static void ask_server(struct api_fetch *f, struct admin *a, const struct api_request *q,
+                       uint32_t server)
 {
     struct buf note = { 0 };
 
-    f->asked = leader;
+    f->asked = server;
     f->number = ++a->lookups;
     buf_put_u8(&note, NOTE_API_REQUEST);
     buf_put_uint(&note, f->number);
     buf_put_uint(&note, q->login->who.key);
     buf_put_bytes(&note, q->http->path);
     buf_put_bytes(&note, q->http->query);
-    peer_notes_send(driver_peers(a->driver), node_bit(leader), buf_bytes(&note));
+    peer_notes_send(driver_peers(a->driver), node_bit(server), buf_bytes(&note));
     buf_fini(&note);
 }
 
@@ -85,16 +88,17 @@ void api_fetch_receive(struct api_fetch *f, uint32_t from, struct bytes response
 static void run_route(struct api_fetch *f, struct admin *a, const struct api_request *q)
 {
     const struct replica_status r = driver_status(a->driver);
+    const uint32_t named = api_named_server(q), server = named != 0 ? named : r.leader;
 
-    if (r.serving || !api_needs_leader(q)) {
+    if ((named != 0 ? named == a->config->id : r.serving) || !api_needs_leader(q)) {
         f->asked = 0;
         f->status = api_answer(q, &f->body);
-    } else if (r.leader == 0) {
+    } else if (server == 0) {
         f->asked = 0;
         f->status =
             fail(&f->body, 503, "only the leader has this data, and there is no leader");
-    } else if (r.leader != f->asked && r.leader != a->config->id) {
-        ask_leader(f, a, q, r.leader);
+    } else if (server != f->asked && server != a->config->id) {
+        ask_server(f, a, q, server);
     }
 }
 
@@ -154,8 +158,9 @@ int api_fetch_answer(struct api_fetch *f, const struct admin *a,
         status = api_answer(&q, body);
     } else {
         status = fail(body, 503,
-                      "only the leader has this data, and it did not respond. If it runs "
-                      "an older release, open its own page");
+                      api_named_server(&q) != 0
+                          ? "that server did not respond"
+                          : "only the leader has this data, and it did not respond");
     }
     buf_put_text(body, "}\n");
     return status;

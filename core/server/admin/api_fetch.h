@@ -5,7 +5,7 @@
  * which describes the client of each session that the route named (session_lookup.h).
  *
  * Invariant F1: a follower never answers such a route from its own data. If the leader does not
- * respond, the status is 503. A leader of release 0.4.0 ignores the request. */
+ * respond, the status is 503. A request can name another server instead (api_named_server()). */
 #ifndef CORE_SERVER_ADMIN_API_FETCH_H
 #define CORE_SERVER_ADMIN_API_FETCH_H
 

@@ -9,8 +9,9 @@
 #include "core/server/admin/api_tree.h"
 #include "core/server/clients/history_reads.h"
 #include "core/server/net/clock.h"
+#include "core/tree/path.h"
 
-enum { CHANGES_PAGE = 50, VALUE_SHOWN_MAX = 200 };
+enum { CHANGES_PAGE = 50, VALUE_SHOWN_MAX = 400 };
 
 struct api_history {
     struct history_read read;
@@ -38,11 +39,18 @@ static void on_found(struct service *s, struct history_read *read)
     if (h->is_abandoned) api_history_free(h);
 }
 
+static bool lists_deletions(const struct api_request *q)
+{
+    return bytes_equal(q->http->path, BYTES_LIT("/api/deleted"));
+}
+
 static struct search search_of(const struct api_request *q, struct bytes path)
 {
-    struct search s = {
-        .path = path, .kind = SEARCH_PAGE, .before = UINT64_MAX, .limit = CHANGES_PAGE
-    };
+    struct search s = { .path = path,
+                        .kind = SEARCH_PAGE,
+                        .before = UINT64_MAX,
+                        .limit = lists_deletions(q) ? SEARCH_RECORDS_MAX : CHANGES_PAGE,
+                        .recursive = lists_deletions(q) };
     struct buf after = { 0 };
 
     api_cursor_read(http_raw_value(q->http, "after"), &after);
@@ -58,7 +66,8 @@ static struct search search_of(const struct api_request *q, struct bytes path)
 
 struct api_history *api_history_new(const struct api_request *q)
 {
-    if (!bytes_equal(q->http->path, BYTES_LIT("/api/history"))) return NULL;
+    if (!bytes_equal(q->http->path, BYTES_LIT("/api/history")) && !lists_deletions(q))
+        return NULL;
     struct api_history *h = mem_zalloc(sizeof *h);
     const char *why;
 
@@ -78,9 +87,11 @@ bool api_history_is_done(const struct api_history *h)
 }
 
 static void put_value(struct buf *out, const struct api_request *q, const char *name,
-                      struct bytes value)
+                      struct bytes value, size_t skipped)
 {
-    const struct bytes shown = utf8_head(value, VALUE_SHOWN_MAX);
+    const struct bytes shown =
+        utf8_head(skipped == 0 ? value : bytes_of(value.ptr + skipped, value.len - skipped),
+                  VALUE_SHOWN_MAX);
 
     json_key(out, name);
     buf_put_u8(out, '{');
@@ -88,6 +99,7 @@ static void put_value(struct buf *out, const struct api_request *q, const char *
     if (q->admin->config->admin_data) {
         json_text(out, "data", shown);
         json_number(out, "data_bytes", (int64_t) shown.len);
+        json_number(out, "skipped_bytes", (int64_t) skipped);
     }
     buf_put_u8(out, '}');
 }
@@ -103,9 +115,23 @@ static void put_change(struct buf *out, const struct api_request *q,
     json_text(out, "user", r->user);
     json_text(out, "client", r->client);
     json_text(out, "recipe", r->recipe);
+    json_bool(out, "by_server", r->origin == 0);
+    json_bool(out, "hidden", !has_values);
     if (!has_values) return;
-    if (r->kind == RECORD_SET || r->kind == RECORD_DELETE) put_value(out, q, "old", r->old);
-    if (r->kind == RECORD_SET || r->kind == RECORD_CREATE) put_value(out, q, "new", r->new);
+    const size_t skipped = utf8_before_difference(r->old, r->new, VALUE_SHOWN_MAX);
+
+    if (r->kind == RECORD_SET || r->kind == RECORD_DELETE)
+        put_value(out, q, "old", r->old, skipped);
+    if (r->kind == RECORD_SET || r->kind == RECORD_CREATE)
+        put_value(out, q, "new", r->new, skipped);
+}
+
+/* A gap or a marker may stand for one. */
+static bool is_deleted_child(const struct history_record *r, struct bytes parent)
+{
+    if (r->kind != RECORD_DELETE)
+        return r->kind == RECORD_GAP || r->kind == RECORD_FORGOTTEN;
+    return r->path.len > parent.len && path_parent(r->path).len == parent.len;
 }
 
 static void put_changes(struct buf *out, const struct api_request *q,
@@ -119,9 +145,9 @@ static void put_changes(struct buf *out, const struct api_request *q,
     api_list_begin(&list, q, out, "changes");
     for (struct reader all = reader_of(buf_bytes(&h->read.query.found));
          record_peek(&all, &r);) {
-        const enum history_sight sight = record_decode_rest(&r)
-                                             ? history_read_sight(q->admin->service, &h->read, &r)
-                                             : HISTORY_HIDES;
+        const enum history_sight sight =
+            record_decode_rest(&r) ? history_read_sight(q->admin->service, &h->read, &r)
+                                   : HISTORY_HIDES;
 
         buf_clear(&next);
         buf_put_uint(&next, search_cursor_after(&r));
@@ -130,8 +156,11 @@ static void put_changes(struct buf *out, const struct api_request *q,
             is_partial = true;
             continue;
         }
+        if (lists_deletions(q) && !is_deleted_child(&r, buf_bytes(&h->path))) continue;
         api_list_row_begin(&list);
-        put_change(out, q, &r, sight == HISTORY_SHOWS_VALUES);
+        if (lists_deletions(q))
+            json_text(out, "path", r.path.len < h->path.len ? buf_bytes(&h->path) : r.path);
+        put_change(out, q, &r, sight == HISTORY_SHOWS_VALUES && !lists_deletions(q));
         api_list_row_end(&list);
     }
     api_list_end(&list, h->read.query.more ? buf_bytes(&next) : BYTES_LIT(""));

@@ -29,3 +29,5 @@ function duration(ms) {
 const since = (response, ms) => ms ? duration(response.now_ms - ms) : UNKNOWN;
 /** @type {(response: Json, ms?: number) => string} */
 const ago = (response, ms) => ms ? since(response, ms) + ' ago' : UNKNOWN;
+/** The date and time of day in the browser's zone, above the age. @type {(response: Json, ms?: number) => Content} */
+const moment = (response, ms) => ms ? [new Date(ms).toLocaleString('sv', { timeZoneName: 'short' }), el('small', {}, ago(response, ms))] : UNKNOWN;

@@ -38,26 +38,50 @@ function nodeCard(t) {
     nodeValue(t));
 }
 
+/** @type {(path: string) => Element} */
+const deletedLink = path => el('p', {}, el('a', { href: '#deleted=' + encodeURIComponent(path) }, 'Find deleted children'));
+
 /** @type {(t: Json) => Element} */
 const childrenCard = t => card('Children', pagedTable(t, ['/name', '#children', '#size', '#version', '#changed'],
   n => [nodeLink((t.path === '/' ? '' : t.path) + '/' + text(n.name), text(n.name)), count(n.children), bytes(n.bytes), n.version, ago(t, n.changed_ms)],
-  t.children ? 'None that you may read.' : 'None.'));
+  t.children ? 'None that you may read.' : 'None.'), deletedLink(t.path));
 
 /** @type {(paths: string[]) => Element} */
 const readableCard = paths => card('Paths that you may read', filteredTable(['/path'],
   paths.map(path => [path.includes(RULE_ANY) ? path.replaceAll(RULE_ANY, '*') : nodeLink(path)]), 'None.'));
 
-/** @type {(v?: Json) => Content} */
-function pastValue(v) {
+/** Marks what lies between the beginning and the end that both texts share. @type {(own: string, other: string) => Content} */
+function difference(own, other) {
+  const a = [...own], b = [...other], common = Math.min(a.length, b.length);
+  let head = 0, tail = 0;
+  while (head < common && a[head] === b[head]) head++;
+  while (head + tail < common && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
+  return [a.slice(0, head).join(''), el('mark', {}, a.slice(head, a.length - tail).join('')), a.slice(a.length - tail).join('')];
+}
+
+/** The server sends the part of a long value in which it begins to differ. @type {(v?: Json, other?: Json) => Content} */
+function pastValue(v, other) {
   if (!v) return UNKNOWN;
   if (v.data === undefined || v.bytes === 0) return el('span', { class: 'soft' }, bytes(v.bytes));
-  return [el('code', {}, text(v.data)), v.data_bytes < v.bytes ? el('small', {}, 'cut after ' + v.data_bytes + ' of ' + count(v.bytes) + ' bytes') : ''];
+  const end = v.skipped_bytes + v.data_bytes;
+  return [el('code', {}, typeof v.data === 'string' && typeof other?.data === 'string' ? difference(v.data, other.data) : text(v.data)),
+    v.data_bytes < v.bytes ? el('small', {}, 'bytes ' + count(v.skipped_bytes + 1) + ' to ' + count(end) + ' of ' + count(v.bytes)) : ''];
+}
+
+/** @type {(x: Json) => Content} */
+const author = x => [x.by_server ? 'the cluster (an expiry or a timer)' : text(x.client), x.recipe ? el('small', {}, 'through ' + text(x.recipe)) : ''];
+
+/** @type {(rows: Json[]) => Content} */
+function hiddenValues(rows) {
+  if (rows.some(x => x.hidden)) return note(sentence('past values need the permission `write` on this path'));
+  return rows.some(x => (x.old ?? x.new) && (x.old ?? x.new).data === undefined) ? note(sentence('this server shows values only with `admin-data = yes`')) : '';
 }
 
 /** @type {(l: Json, x: Json) => Content} */
 function changeKind(l, x) {
   if (x.kind === 'gap') return el('span', { class: 'warn' }, 'unknown: this server has no record ' + (x.from_ms ? 'from ' + ago(l, x.from_ms) + ' until then' : 'before then'));
   if (x.kind === 'forgotten') return el('span', { class: 'warn' }, 'this change and earlier ones were discarded');
+  if (x.kind === 'thinned') return el('span', { class: 'warn' }, 'earlier creations and deletions may have been discarded');
   return x.kind === 'erased' ? el('span', { class: 'warn' }, 'earlier changes were erased') : x.kind;
 }
 
@@ -65,10 +89,18 @@ function changeKind(l, x) {
 const historyCard = path => cardOf('History', async () => {
   const l = await list('history', 'changes', { path }, CHANGES_SHOWN);
   return [pagedTable(l, ['#when', '/change', 'user', '/client', '/old value', '/new value', '#zxid'],
-    x => [ago(l, x.time_ms), changeKind(l, x), text(x.user), [text(x.client), x.recipe ? el('small', {}, 'through ' + text(x.recipe)) : ''],
-      pastValue(x.old), pastValue(x.new), x.zxid], 'No change is recorded. Ephemeral nodes, and those of the service, have no history.'),
+    x => [moment(l, x.time_ms), changeKind(l, x), text(x.user), author(x), pastValue(x.old, x.new), pastValue(x.new, x.old), x.zxid],
+    'No change is recorded. Ephemeral nodes, and those of the service, have no history.'), hiddenValues(l.rows),
   l.partial ? el('p', { class: 'warn' }, 'Changes that you may not read are left out.') : '', command('tidelock history ' + quoted(path))];
 });
+
+/** A view of its own, because it searches the history of the whole subtree. @type {(c: Json, path?: string) => Promise<Content>} */
+const deletedTab = async (c, path = '/') => [card(breadcrumbs(path)), await cardOf('Deleted children', async () => {
+  const l = await list('deleted', 'changes', { path }, CHANGES_SHOWN);
+  return [pagedTable(l, ['/path', '#when', '/change', 'user', '/client', '#zxid'],
+    x => [nodeLink(text(x.path)), moment(l, x.time_ms), changeKind(l, x), text(x.user), author(x), x.zxid], 'No deletion is recorded.'),
+  l.partial ? el('p', { class: 'warn' }, 'Changes that you may not read are left out.') : '', command('tidelock history ' + quoted(path) + ' --recursive')];
+})];
 
 /** Without a path, it opens the top of what the user may read. @type {(c: Json, path?: string) => Promise<Content>} */
 async function treeTab(c, path) {
@@ -80,6 +112,6 @@ async function treeTab(c, path) {
     const readable = [...new Set(/** @type {Json[]} */ (error.body.readable ?? []).map(x => text(x.path)))].sort();
     if (!path && readable.length === 1 && !readable[0].includes(RULE_ANY)) return treeTab(c, readable[0]);
     return [card(breadcrumbs(path || '/'), pathForm(path || '/'), el('p', {}, sentence(error.message))),
-      error.body.readable ? readableCard(readable) : error.status === 404 && path ? await historyCard(path) : ''];
+      error.body.readable ? readableCard(readable) : error.status === 404 && path ? [await historyCard(path), deletedLink(path)] : ''];
   }
 }

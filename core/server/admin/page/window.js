@@ -9,6 +9,9 @@ const TABS = new Map([
   ['clients', { name: 'Clients', show: clientsTab }], ['tree', { name: 'Tree', show: treeTab }],
   ['recipes', { name: 'Recipes', show: recipesTab }], ['care', { name: 'Maintenance', show: maintenanceTab }],
 ]);
+/** The views without a tab of their own. @type {Map<string, {tab: string, show: (c: Json, argument?: string) => Promise<Content>}>} */
+const DETAILS = new Map([['lock', { tab: 'locks', show: lockTab }], ['deleted', { tab: 'tree', show: deletedTab }]]);
+const FILTER_MARK = '&filter='; // in the address, after the view
 let refreshes = 0, pending = 0; // only the newest refresh changes the page
 let dataMs = 0; // when the visible data was requested; 0 if the page shows none
 let shownHash = '';
@@ -29,9 +32,18 @@ function showAge() {
   showState('warn', 'stale');
 }
 
+/** It does not wait for the server, and discards the responses that are on their way. @type {() => void} */
+function signOut() {
+  sessionStorage.removeItem(KEY);
+  dataMs = 0;
+  byId('tools').hidden = true;
+  showMain(loginForm(new Error()), 'failure');
+  refresh();
+}
+
 /** @type {(c: Json, tab: string) => void} */
 function showHeader(c, tab) {
-  const [cls, word] = verdict(c), signOut = () => { sessionStorage.removeItem(KEY); refresh(); };
+  const [cls, word] = verdict(c);
   update(byId('cluster'), text(c.cluster) + ', server ' + c.id);
   document.title = text(c.cluster) + ' – Tidelock';
   showState(cls, word);
@@ -90,13 +102,13 @@ function showMain(content, hash) {
 
 /** @type {() => Promise<void>} */
 async function refresh() {
-  const mine = ++refreshes, beganMs = Date.now(), hash = location.hash;
-  const [name, argument = ''] = hash.slice(1).split(/=(.*)/s), tab = TABS.has(name) ? name : 'cluster';
+  const mine = ++refreshes, beganMs = Date.now(), [hash] = location.hash.split(FILTER_MARK);
+  const [name, argument = ''] = hash.slice(1).split(/=(.*)/s), tab = DETAILS.get(name)?.tab ?? (TABS.has(name) ? name : 'cluster');
   pending++;
   try {
     const c = await api('cluster');
     sample(c);
-    const content = await TABS.get(tab)?.show(c, decoded(argument)) ?? '';
+    const content = await (DETAILS.get(name) ?? TABS.get(tab))?.show(c, decoded(argument)) ?? '';
     if (mine !== refreshes) return;
     dataMs = beganMs;
     showHeader(c, tab);
@@ -118,8 +130,21 @@ function tick() {
   if (pending === 0 && !document.hidden && !byId('login')) refresh();
 }
 
-byId('filter').oninput = () => { cursors.clear(); refresh(); };
-addEventListener('hashchange', () => { scrollTo(0, 0); byId('filter').value = ''; cursors.clear(); refresh(); });
+/** @type {() => void} */
+function openAddress() {
+  scrollTo(0, 0);
+  byId('filter').value = decoded(location.hash.split(FILTER_MARK)[1] ?? '');
+  cursors.clear();
+  refresh();
+}
+
+byId('filter').oninput = () => {
+  const filter = byId('filter').value;
+  history.replaceState(null, '', (location.hash.split(FILTER_MARK)[0] || '#') + (filter ? FILTER_MARK + encodeURIComponent(filter) : ''));
+  cursors.clear();
+  refresh();
+};
+addEventListener('hashchange', openAddress);
 document.addEventListener('visibilitychange', tick);
 setInterval(tick, REFRESH_MS);
-refresh();
+openAddress();
