@@ -106,7 +106,8 @@ int online_restore_confirm(const struct options *o, const char *given)
     const bool asks = fd >= 0 && isatty(fd) == 1;
     const int status =
         asks ? confirm_ask(o, fd)
-             : report_usage(o->command, "nothing was changed: pass --yes to apply the changes");
+             : report_usage(o->command,
+                            "nothing was changed: pass --yes to apply the changes");
 
     if (fd >= 0) close(fd);
     return status;

@@ -32,7 +32,8 @@ static void put_word(struct buf *out, struct bytes word)
 
 void confirm_put_command(struct buf *out, const struct options *o, const char *change)
 {
-    static const enum flag kept[] = { FLAG_RECURSIVE, FLAG_VERSION, FLAG_SERVERS, FLAG_ACCESS };
+    static const enum flag kept[] = { FLAG_RECURSIVE, FLAG_VERSION, FLAG_SERVERS,
+                                      FLAG_ACCESS };
 
     buf_printf(out, "tidelock %s ", o->command);
     put_word(out, bytes_str(o->words[0]));

@@ -29,7 +29,8 @@ static void put_named(struct buf *text, const char *label, struct bytes name)
 }
 
 /* Omits the first `skipped` bytes. */
-static void put_value(struct buf *text, const char *label, struct bytes data, size_t skipped)
+static void put_value(struct buf *text, const char *label, struct bytes data,
+                      size_t skipped)
 {
     if (data.ptr == NULL) {
         buf_printf(text, "    %s null\n", label);
@@ -79,7 +80,8 @@ static void put_entry(struct buf *text, const msgpack_object *entry)
     buf_put_u8(text, '\n');
     if (entry_is_change(entry) && !field_is_true(entry, "hidden")) put_values(text, entry);
     if (entry_is(entry, "thinned"))
-        buf_put_text(text, "    earlier creations and deletions here may have been discarded to save space\n");
+        buf_put_text(text, "    earlier creations and deletions here may have been "
+                           "discarded to save space\n");
     if (entry_is(entry, "gap")) put_gap(text, entry);
     if (entry_is(entry, "forgotten"))
         buf_put_text(
@@ -149,7 +151,8 @@ int command_history(const struct options *o)
     if (status != 0) return status;
     if (l.is_cut)
         report_note(o->command, "there are older entries: raise --limit to see them");
-    if (l.has_hidden) report_note(o->command, "past values need the permission `write` on their path");
+    if (l.has_hidden)
+        report_note(o->command, "past values need the permission `write` on their path");
     if (e.is_partial) return listing_report_partial(o, o->words[0]);
     if (is_empty)
         report_note(o->command, "no changes are recorded for this path; ephemeral nodes, "

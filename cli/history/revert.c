@@ -17,9 +17,11 @@ struct outcome {
     size_t undone, in_use, failed, orphans, lost;
 };
 
-static void report_skip(struct plan *p, struct bytes path, const char *why, const char *noun)
+static void report_skip(struct plan *p, struct bytes path, const char *why,
+                        const char *noun)
 {
-    report_note(p->o->command, "%s is not reverted, because %s%s", escape_text(path).text, why, noun);
+    report_note(p->o->command, "%s is not reverted, because %s%s", escape_text(path).text,
+                why, noun);
     if (!p->o->json) return;
     buf_put_text(&p->text, "{\"kind\":\"skipped\",\"path\":");
     json_put_string(&p->text, path);
@@ -34,8 +36,9 @@ static void report_undo(struct plan *p, const struct undo *u, struct outcome *su
         [SKIP_NOT_EMPTY] = "it has other children, such as a lock that is in use",
         [SKIP_PART] = "the command's path is only a part of it: it is ",
         [SKIP_CHANGED] = "it has changed again: see `tidelock history`",
-        [SKIP_PRIVATE] = "it would return without its ZooKeeper ACL: read it with `get --at`, and "
-                         "create it with a ZooKeeper client",
+        [SKIP_PRIVATE] =
+            "it would return without its ZooKeeper ACL: read it with `get --at`, and "
+            "create it with a ZooKeeper client",
     };
 
     sum->undone += undo_applies(u);
@@ -56,9 +59,10 @@ static void report_losses(struct plan *p, struct outcome *sum)
 
         if (u->root != NULL && u->root->state.skip == SKIP_IN_USE) continue;
         sum->lost++;
-        report_note(p->o->command,
-                    "%s may be reverted only in part, because changes were discarded to save space",
-                    escape_text(bytes_str(u->path)).text);
+        report_note(
+            p->o->command,
+            "%s may be reverted only in part, because changes were discarded to save space",
+            escape_text(bytes_str(u->path)).text);
     }
     if (sum->orphans > 0)
         report_note(p->o->command,
@@ -80,7 +84,8 @@ static int report_outcome(struct plan *p)
                            "has an incomplete history: an administrator has erased it");
     if (sum.failed > 0 || (sum.in_use > 0 && sum.undone == 0))
         return plan_refuse(p, ERR_REFUSED, top,
-                           p->written_count > 0 ? "is reverted only in part" : "is unchanged");
+                           p->written_count > 0 ? "is reverted only in part"
+                                                : "is unchanged");
     if (sum.lost > 0) return plan_refuse(p, ERR_LAGGED, top, "has an incomplete history");
     if (p->written_count == 0) report_note(p->o->command, "there is nothing to undo");
     return 0;
@@ -96,10 +101,11 @@ static int revert(struct plan *p)
     if (code == 0) code = plan_write(p);
     if (code == 0) return report_outcome(p);
     if (p->written_count > 0)
-        report_note(p->o->command,
-                    "the revert is partly applied, to %zu of %zu nodes: remove the cause of "
-                    "the error, and repeat the command",
-                    p->written_count, p->writes_count);
+        report_note(
+            p->o->command,
+            "the revert is partly applied, to %zu of %zu nodes: remove the cause of "
+            "the error, and repeat the command",
+            p->written_count, p->writes_count);
     return code;
 }
 
@@ -129,7 +135,9 @@ static int propose(const struct options *o, struct revert_scope *scope)
     snprintf(change, sizeof change, scope->is_range ? "%" PRIu64 "..%" PRIu64 : "%" PRIu64,
              scope->first, scope->last);
     if (p.change.may_have_more)
-        report_note(o->command, "the history is incomplete, so the deletion may have had earlier steps");
+        report_note(
+            o->command,
+            "the history is incomplete, so the deletion may have had earlier steps");
     status = confirm_undo(o, change);
     return options_given(o, FLAG_DRY_RUN) ? CLI_OK : status == 0 ? -1 : status;
 }
@@ -139,16 +147,20 @@ static int parse_change(const struct options *o, struct revert_scope *scope)
     const char *text = o->words[1], *dots = strstr(text, "..");
     char first[24];
 
-    if (options_given(o, FLAG_AT)) return report_usage(o->command, "pass either a ZXID or --at, not both");
-    snprintf(first, sizeof first, "%.*s", (int) (dots != NULL ? (size_t) (dots - text) : strlen(text)), text);
+    if (options_given(o, FLAG_AT))
+        return report_usage(o->command, "pass either a ZXID or --at, not both");
+    snprintf(first, sizeof first, "%.*s",
+             (int) (dots != NULL ? (size_t) (dots - text) : strlen(text)), text);
     scope->is_range = dots != NULL;
     if (options_read_number(first, 1, INT64_MAX, &scope->first) &&
-        options_read_number(dots != NULL ? dots + 2 : text, scope->first, INT64_MAX, &scope->last))
+        options_read_number(dots != NULL ? dots + 2 : text, scope->first, INT64_MAX,
+                            &scope->last))
         return 0;
-    return report_usage(o->command,
-                        "a change must be a zxid from `tidelock history`, not '%s'; for a time, "
-                        "pass --at",
-                        text);
+    return report_usage(
+        o->command,
+        "a change must be a zxid from `tidelock history`, not '%s'; for a time, "
+        "pass --at",
+        text);
 }
 
 int command_revert(const struct options *o)

@@ -51,13 +51,17 @@ static void check_against(struct undo *u, const struct node_read *now)
                               (!u->now.exists || now->mzxid == u->latest.zxid);
 
     /* A temporary directory has no history. Setting it makes it persistent. */
-    u->is_done = u->now.exists == u->target.exists && !(u->now.is_implied && !u->latest.exists) &&
-                 (!u->now.exists || (u->target.is_null != now->has_data &&
-                                     bytes_equal(buf_bytes(&now->data), buf_bytes(&u->target.data))));
+    u->is_done = u->now.exists == u->target.exists &&
+                 !(u->now.is_implied && !u->latest.exists) &&
+                 (!u->now.exists ||
+                  (u->target.is_null != now->has_data &&
+                   bytes_equal(buf_bytes(&now->data), buf_bytes(&u->target.data))));
     if (u->is_done) return;
     if (u->kind == STATE_SEQUENCE) check_sequence(u, now);
-    if (!is_unchanged && !u->now.is_implied && (u->kind != STATE_SEQUENCE || !u->now.exists))
-        undo_skip(u, u->root != NULL && u->root->kind != STATE_CONFIG ? SKIP_IN_USE : SKIP_CHANGED);
+    if (!is_unchanged && !u->now.is_implied &&
+        (u->kind != STATE_SEQUENCE || !u->now.exists))
+        undo_skip(u, u->root != NULL && u->root->kind != STATE_CONFIG ? SKIP_IN_USE
+                                                                      : SKIP_CHANGED);
     if (u->is_private && u->target.exists && (!u->now.exists || u->now.is_implied))
         undo_skip(u, SKIP_PRIVATE);
 }
@@ -77,14 +81,16 @@ static int check_parents(struct plan *p, struct undo *u)
 
     if (undo_is_restored(plan_find(p, parent))) return 0;
     if (!bytes_equal(parent, buf_bytes(&p->parent))) {
-        while (!path_is_root(top) && is_missing(p, path_parent(top))) top = path_parent(top);
+        while (!path_is_root(top) && is_missing(p, path_parent(top)))
+            top = path_parent(top);
         p->is_parent_lost = top.len < strlen(u->path);
         buf_clear(&p->parent);
         buf_put_bytes_raw(&p->parent, parent);
         if (top.len < strlen(p->o->words[0]) && !paths_cover(&p->erased, top))
-            return plan_refuse(p, ERR_NO_NODE, u->path,
-                               "has no parent: run `tidelock revert %s --recursive`, or create it",
-                               escape_text(top).text);
+            return plan_refuse(
+                p, ERR_NO_NODE, u->path,
+                "has no parent: run `tidelock revert %s --recursive`, or create it",
+                escape_text(top).text);
     }
     if (p->is_parent_lost) undo_skip(u, SKIP_ORPHAN);
     return 0;
@@ -188,7 +194,8 @@ int plan_check(struct plan *p)
 
     for (size_t i = p->count; code == 0 && i-- > 0;) {
         const struct undo *u = p->undos[i];
-        const bool stays = undo_applies(u) ? u->target.exists : u->is_chosen && u->latest.exists;
+        const bool stays =
+            undo_applies(u) ? u->target.exists : u->is_chosen && u->latest.exists;
         struct undo *parent = stays ? plan_find(p, path_parent(bytes_str(u->path))) : NULL;
 
         if (undo_applies(parent) && !parent->target.exists && !parent->is_done)

@@ -124,7 +124,8 @@ static void choose_change(struct plan *p, struct undo *u, const msgpack_object *
     const struct bytes old = field_bytes(entry, "old");
 
     p->is_hidden |= field_is_true(entry, "hidden") && !entry_is(entry, "create");
-    if (u->is_chosen && u->first_zxid == u->latest.zxid && !u->latest.exists && !u->deleted.exists)
+    if (u->is_chosen && u->first_zxid == u->latest.zxid && !u->latest.exists &&
+        !u->deleted.exists)
         u->deleted = u->target;
     else buf_fini(&u->target.data);
     u->target = (struct past_node){ .exists = !entry_is(entry, "create"),
@@ -135,7 +136,8 @@ static void choose_change(struct plan *p, struct undo *u, const msgpack_object *
     u->is_chosen = true;
     u->first_zxid = field_uint(entry, "zxid");
     u->is_private |= field_is_true(entry, "private");
-    if (field_uint(entry, "sequence") > u->sequence) u->sequence = field_uint(entry, "sequence");
+    if (field_uint(entry, "sequence") > u->sequence)
+        u->sequence = field_uint(entry, "sequence");
 }
 
 static void take_change(struct plan *p, const msgpack_object *entry, bool is_in_scope)
@@ -164,7 +166,8 @@ static struct bytes directory_of_series(const struct plan *p, struct bytes path)
 {
     const uint8_t *digits = memmem(path.ptr, path.len, "##########", 10);
 
-    if (digits == NULL || (size_t) (digits - path.ptr) < strlen(p->o->words[0])) return path;
+    if (digits == NULL || (size_t) (digits - path.ptr) < strlen(p->o->words[0]))
+        return path;
     return path_parent(bytes_of(path.ptr, (size_t) (digits - path.ptr) + 1));
 }
 
@@ -240,7 +243,8 @@ static bool take_for_transactions(void *ctx, const msgpack_object *entry)
         !(p->is_recursive && entry_is_coordination(entry)))
         p->scope.last = zxid;
     if (zxid < p->scope.last) return p->change.is_found && take_earlier(p, entry);
-    if (entry_is(entry, "gap") && field_uint(entry, "from_zxid") > p->scope.last) return true;
+    if (entry_is(entry, "gap") && field_uint(entry, "from_zxid") > p->scope.last)
+        return true;
     if (!entry_is_change(entry)) return take_loss(p, entry);
     if (zxid == p->scope.last) {
         p->change.is_found = true;
@@ -260,13 +264,15 @@ static int check_moment(struct plan *p)
     const int code = moment_read_value(p->o, &p->remote, p->scope.at, NULL, NULL);
 
     p->lacks_moment = code == ERR_LAGGED;
-    return code == ERR_NO_NODE || code == ERR_LAGGED || code == ERR_NOT_PERMITTED ? 0 : code;
+    return code == ERR_NO_NODE || code == ERR_LAGGED || code == ERR_NOT_PERMITTED ? 0
+                                                                                  : code;
 }
 
 /* A deleted directory is read with its subtree, which may have gone with it. */
 static int read_changes(struct plan *p)
 {
-    struct entries e = { .each = p->scope.at.field != NULL ? take_after_moment : take_for_transactions,
+    struct entries e = { .each = p->scope.at.field != NULL ? take_after_moment
+                                                           : take_for_transactions,
                          .ctx = p,
                          .page_size = p->is_recursive ? PAGE_ENTRIES : 0,
                          .recursive = p->is_recursive };
@@ -274,10 +280,12 @@ static int read_changes(struct plan *p)
 
     if (code != 0) return code;
     if (e.is_partial)
-        return plan_refuse(p, ERR_NOT_PERMITTED, p->o->words[0], "has changes that you may not read");
+        return plan_refuse(p, ERR_NOT_PERMITTED, p->o->words[0],
+                           "has changes that you may not read");
     const struct undo *top = plan_find(p, bytes_str(p->o->words[0]));
 
-    if (p->is_recursive || !undo_is_restored(top) || top->latest.exists || top->sequence == 0)
+    if (p->is_recursive || !undo_is_restored(top) || top->latest.exists ||
+        top->sequence == 0)
         return 0;
     drop_undos(p);
     p->is_recursive = true;
@@ -310,12 +318,13 @@ static int refuse_step(struct plan *p)
 
     snprintf(range, sizeof range, "%" PRIu64 "..%" PRIu64, p->change.zxid, p->scope.last);
     confirm_put_command(&command, p->o, range);
-    (void) plan_refuse(p, ERR_REFUSED, p->o->words[0], "%s, run `%.*s`",
-                       p->change.may_have_more
-                           ? "has an incomplete history, so its deletion may have had earlier "
-                             "steps: to undo the recorded ones"
-                           : "was deleted in several steps: to undo all of them",
-                       PRINTED(command));
+    (void) plan_refuse(
+        p, ERR_REFUSED, p->o->words[0], "%s, run `%.*s`",
+        p->change.may_have_more
+            ? "has an incomplete history, so its deletion may have had earlier "
+              "steps: to undo the recorded ones"
+            : "was deleted in several steps: to undo all of them",
+        PRINTED(command));
     buf_fini(&command);
     return ERR_REFUSED;
 }
@@ -328,7 +337,8 @@ static int check_history(struct plan *p)
         return plan_refuse(p, ERR_NOT_PERMITTED, top,
                            "has past values that need the permission `write`");
     if (p->is_incomplete)
-        return plan_refuse(p, ERR_LAGGED, top, "has an incomplete history: see `tidelock history`");
+        return plan_refuse(p, ERR_LAGGED, top,
+                           "has an incomplete history: see `tidelock history`");
     if (p->scope.at.field != NULL || p->change.is_found) return 0;
     if (p->erased.len > 0)
         return plan_refuse(p, ERR_LAGGED, top,

@@ -53,12 +53,13 @@ struct undo {
     } latest;                   /* change in the history; `zxid` is 0 if it has none */
     uint64_t earlier_call_zxid; /* of the newest other change that a recipe may have made */
 
-    bool is_chosen;           /* the scope has changes of the node, */
-    uint64_t first_zxid;      /* beginning with this one, */
-    bool has_later;           /* and other changes follow them */
-    bool is_complete;         /* another change precedes them */
-    struct past_node target;  /* before them */
-    struct past_node deleted; /* before its latest change, if `target` is older and that deleted it */
+    bool is_chosen;          /* the scope has changes of the node, */
+    uint64_t first_zxid;     /* beginning with this one, */
+    bool has_later;          /* and other changes follow them */
+    bool is_complete;        /* another change precedes them */
+    struct past_node target; /* before them */
+    struct past_node
+        deleted; /* before its latest change, if `target` is older and that deleted it */
     bool is_private;
     uint64_t sequence; /* the highest counter with which it was deleted */
 
@@ -74,7 +75,8 @@ struct undo {
 
     struct {
         bool exists;
-        bool is_implied; /* a client has created it as a parent, perhaps as a temporary one */
+        bool
+            is_implied; /* a client has created it as a parent, perhaps as a temporary one */
         uint64_t version, czxid;
     } now;
     bool is_done; /* the node equals its target */
@@ -91,7 +93,7 @@ struct plan {
     void *by_path; /* a tsearch() tree of `undos` */
     struct undo **undos;
     size_t count;
-    struct buf erased;    /* the paths of the erasures that may have removed a chosen change */
+    struct buf erased; /* the paths of the erasures that may have removed a chosen change */
     uint64_t erased_zxid; /* of the earliest one */
     struct buf thinned;   /* likewise, the paths at or below which changes were discarded */
     /* A large subtree is deleted in steps, which are the deletions of one session. */

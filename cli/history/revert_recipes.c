@@ -37,8 +37,9 @@ static const struct {
     const char *tail; /* '*' stands for a name */
     enum state_kind kind;
 } TAILS[] = {
-    { "/.versions/#", STATE_CONFIG }, { "/.authors/#", STATE_CONFIG }, { "/items/#-#", STATE_QUEUE },
-    { "/claimed/#-#", STATE_QUEUE },  { "/.meta/ids/*", STATE_QUEUE },
+    { "/.versions/#", STATE_CONFIG }, { "/.authors/#", STATE_CONFIG },
+    { "/items/#-#", STATE_QUEUE },    { "/claimed/#-#", STATE_QUEUE },
+    { "/.meta/ids/*", STATE_QUEUE },
 };
 
 const char *state_noun(enum state_kind kind)
@@ -52,10 +53,12 @@ const char *state_noun(enum state_kind kind)
 static bool cut_tail(struct bytes *text, const char *pattern)
 {
     for (size_t size = strlen(pattern), i = size; i-- > 0;) {
-        const size_t len = text->len, digits_min = pattern[0] == '/' && i + 1 == size ? 10 : 1;
+        const size_t len = text->len,
+                     digits_min = pattern[0] == '/' && i + 1 == size ? 10 : 1;
         const char c = pattern[i];
 
-        if (c != '#' && c != '*' && len > 0 && text->ptr[len - 1] == (uint8_t) c) text->len--;
+        if (c != '#' && c != '*' && len > 0 && text->ptr[len - 1] == (uint8_t) c)
+            text->len--;
         while (c == '*' && text->len > 0 && text->ptr[text->len - 1] != '/') text->len--;
         while (c == '#' && text->len > 0 && text->ptr[text->len - 1] >= '0' &&
                text->ptr[text->len - 1] <= '9')
@@ -107,7 +110,8 @@ void plan_note_state(struct plan *p, struct undo *u, const msgpack_object *entry
         plan_add(p, root)->kind = TAILS[i].kind;
         return;
     }
-    if (bytes_begin_with(recipe, BYTES_LIT("config."))) return; /* a value can be anything */
+    if (bytes_begin_with(recipe, BYTES_LIT("config.")))
+        return; /* a value can be anything */
     note_data(u, field_bytes(entry, "old"), may_be_call);
     note_data(u, field_bytes(entry, "new"), may_be_call);
 }
@@ -142,7 +146,8 @@ static struct undo *root_of(const struct plan *p, struct undo *u)
 {
     struct undo *root = u->kind != STATE_NONE && u->kind != STATE_QUEUE ? u : NULL;
 
-    for (struct bytes path = bytes_str(u->path); !path_is_root(path); path = path_parent(path)) {
+    for (struct bytes path = bytes_str(u->path); !path_is_root(path);
+         path = path_parent(path)) {
         struct undo *above = plan_find(p, path_parent(path));
 
         if (above != NULL && has_child(above->kind, path_name(path)) &&
@@ -176,7 +181,8 @@ static void sum_up(const struct undo *u)
 {
     struct undo *root = u->root;
     const bool is_deleted = is_deleted_by_hand(u);
-    const uint64_t call_zxid = !is_deleted && may_be_called(u) ? u->latest.zxid : u->earlier_call_zxid;
+    const uint64_t call_zxid =
+        !is_deleted && may_be_called(u) ? u->latest.zxid : u->earlier_call_zxid;
 
     if (call_zxid > root->state.call_zxid) root->state.call_zxid = call_zxid;
     if (is_deleted && u->is_chosen &&
@@ -206,7 +212,8 @@ static void decide_for_configuration(struct undo *u)
 static void decide(const struct plan *p, struct undo *u)
 {
     const struct undo *root = u->root;
-    const bool came_and_went = root->is_chosen && !root->target.exists && !root->latest.exists;
+    const bool came_and_went =
+        root->is_chosen && !root->target.exists && !root->latest.exists;
 
     if (strlen(root->path) < strlen(p->o->words[0]) && root->state.call_zxid != 0)
         undo_skip(u, SKIP_PART);

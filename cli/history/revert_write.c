@@ -28,7 +28,8 @@ static void print_undo(struct plan *p, struct undo *u)
     const char *action = action_of(u);
 
     if (u->root != NULL && u != u->root) {
-        if (u->root->state.is_printed || (undo_applies(u->root) && !u->root->is_done)) return;
+        if (u->root->state.is_printed || (undo_applies(u->root) && !u->root->is_done))
+            return;
         u = u->root;
         u->state.is_printed = true;
         action = "set";
@@ -125,7 +126,8 @@ static struct undo_batch batch_of(const struct writing *w)
         if (is_between && b.count >= w->aim) break;
         if (is_between) whole = b;
         const uint32_t ops_count =
-            b.ops_count + (needs_write(w->next[b.count]) ? pack_undo(&b.ops, w->next[b.count]) : 0);
+            b.ops_count +
+            (needs_write(w->next[b.count]) ? pack_undo(&b.ops, w->next[b.count]) : 0);
 
         if (b.count > 0 &&
             (b.count >= w->limit || ops_count > BATCH_OPS_MAX || b.ops.len > BATCH_BYTES)) {
@@ -147,8 +149,9 @@ static int batch_send(struct writing *w, const struct undo_batch *b)
     if (p->is_preview || b->ops_count == 0) return 0;
     if (!w->has_steps && b->count < w->aim && w->next + b->count < w->end) {
         w->has_steps = true; /* now, because a signal leaves no time for the note */
-        report_note(p->o->command, "this takes several transactions: if it is interrupted, "
-                                   "it is partly applied, and the same command continues it");
+        report_note(p->o->command,
+                    "this takes several transactions: if it is interrupted, "
+                    "it is partly applied, and the same command continues it");
     }
     ask_init(&a, p->o, METHOD_MULTI, true);
     a.args_count++;
@@ -192,7 +195,8 @@ static int write_batch(struct writing *w)
 
     buf_fini(&b.ops);
     if (code == 0) advance(w, b.count);
-    else if (b.count > 1 && (code == ERR_TOO_LARGE || code == ERR_OVER_BUDGET)) w->limit = b.count / 2;
+    else if (b.count > 1 && (code == ERR_TOO_LARGE || code == ERR_OVER_BUDGET))
+        w->limit = b.count / 2;
     else if (!is_conflict(code)) return code;
     else if (b.is_single) return handle_conflict(w, b.count, code);
     else w->aim = (b.count < w->aim ? b.count : w->aim + 1) / 2;

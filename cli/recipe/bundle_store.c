@@ -340,7 +340,8 @@ static int restore(struct folder_store *s, size_t i, uint64_t zxid)
     if (code == 0) code = migration_find(s->o, &s->remote, s->f->at[i].name, &migrates);
     if (code == 0 && migrates) put_migration_check(s, i);
     if (code == 0 && before.has_data) {
-        if (migrates || !bytes_equal(buf_bytes(&before.data), buf_bytes(&s->stand[i].node.data))) {
+        if (migrates ||
+            !bytes_equal(buf_bytes(&before.data), buf_bytes(&s->stand[i].node.data))) {
             put_source(s, i, buf_bytes(&before.data));
             s->done[i] = "put back";
         }
@@ -370,7 +371,8 @@ static int preview(struct folder_store *s, uint64_t newest, uint64_t *zxid)
     if (status == 0 && s->ops_count == 0) status = tell(s);
     for (size_t i = 0; i < s->f->count && status == 0; i++) {
         if (s->done[i] == NULL) continue;
-        report_note(s->o->command, "%.*s would be %s", PRINTED(s->f->at[i].name), s->done[i]);
+        report_note(s->o->command, "%.*s would be %s", PRINTED(s->f->at[i].name),
+                    s->done[i]);
         *zxid = newest - 1;
     }
     drop(s);

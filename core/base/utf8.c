@@ -59,7 +59,8 @@ size_t utf8_before_difference(struct bytes a, struct bytes b, size_t shown)
     size_t same = 0;
 
     while (same < a.len && same < b.len && a.ptr[same] == b.ptr[same]) same++;
-    if (same < shown / 4 * 3 || (a.len <= shown && b.len <= shown) || (same == a.len && same == b.len))
+    if (same < shown / 4 * 3 || (a.len <= shown && b.len <= shown) ||
+        (same == a.len && same == b.len))
         return 0;
     return utf8_head(a, same - shown / 4).len;
 }

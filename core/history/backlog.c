@@ -29,7 +29,8 @@ void history_backlog_fill(struct history_backlog *b, struct recorder *r,
 {
     authors_move(authors, &b->authors);
     /* A search must learn of an erasure in any case. */
-    if (b->newer.len > RECORDER_VALUES_BYTES_MAX / 2 && b->erased_zxid == r->erased_zxid) return;
+    if (b->newer.len > RECORDER_VALUES_BYTES_MAX / 2 && b->erased_zxid == r->erased_zxid)
+        return;
     recorder_take(r, &b->newer);
     b->erased_zxid = r->erased_zxid;
 }

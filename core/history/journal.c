@@ -266,14 +266,16 @@ void journal_append(struct journal *j, struct buf *blocks)
 
 /* --- rewriting --- */
 
-static void put_thinning(struct buf *out, const struct history_record *r, size_t directory_len)
+static void put_thinning(struct buf *out, const struct history_record *r,
+                         size_t directory_len)
 {
-    record_encode(out, &(struct history_record){ .kind = RECORD_FORGOTTEN,
-                                                 .life = LIFE_OF_THINNING,
-                                                 .zxid = r->zxid,
-                                                 .index = r->index,
-                                                 .time_ms = r->time_ms,
-                                                 .path = bytes_of(r->path.ptr, directory_len) });
+    record_encode(out,
+                  &(struct history_record){ .kind = RECORD_FORGOTTEN,
+                                            .life = LIFE_OF_THINNING,
+                                            .zxid = r->zxid,
+                                            .index = r->index,
+                                            .time_ms = r->time_ms,
+                                            .path = bytes_of(r->path.ptr, directory_len) });
 }
 
 /* Appends what remains of the records, and moves *verdicts past them. It may be NULL. */
@@ -288,12 +290,14 @@ static void put_remaining(struct buf *out, struct bytes records,
 
         if (verdict->kind == VERDICT_KEEP) buf_put_bytes_raw(out, r.raw);
         else if (verdict->kind == VERDICT_FORGET) record_encode_marker(out, &r);
-        else if (verdict->kind == VERDICT_THIN) put_thinning(out, &r, verdict->directory_len);
+        else if (verdict->kind == VERDICT_THIN)
+            put_thinning(out, &r, verdict->directory_len);
     }
 }
 
 /* Small blocks become one. */
-static void put_blocks(struct buf *out, struct bytes blocks, const struct record_verdict *verdicts)
+static void put_blocks(struct buf *out, struct bytes blocks,
+                       const struct record_verdict *verdicts)
 {
     struct history_block b, joined = { 0 };
     size_t offset = 0;
@@ -362,11 +366,13 @@ void journal_rewrite(struct journal *j, size_t index, judge_fn judge, void *ctx)
 static struct record_verdict judge_erased(void *ctx, const struct history_record *r)
 {
     const struct history_record *erasure = ctx;
-    const bool covered =
-        erasure_covers(erasure, r->path) &&
-        ((r->kind != RECORD_TREE_ACL && !record_is_thinning(r)) || erasure->kind == RECORD_ERASED_TREE);
+    const bool covered = erasure_covers(erasure, r->path) &&
+                         ((r->kind != RECORD_TREE_ACL && !record_is_thinning(r)) ||
+                          erasure->kind == RECORD_ERASED_TREE);
 
-    return (struct record_verdict){ .kind = covered && r->zxid < erasure->zxid ? VERDICT_DROP : VERDICT_KEEP };
+    return (struct record_verdict){ .kind = covered && r->zxid < erasure->zxid
+                                                ? VERDICT_DROP
+                                                : VERDICT_KEEP };
 }
 
 /* The oldest go first, so that no record outlives a later one whose ACL protects it. */

@@ -42,8 +42,9 @@ struct segment {
     uint64_t number;
     struct history_range covers;
     uint64_t bytes;
-    uint64_t subtree_stripes; /* that have an erasure or a thinning, which concern other paths too */
-    uint64_t acl_stripes;     /* that have a record with an ACL */
+    uint64_t
+        subtree_stripes; /* that have an erasure or a thinning, which concern other paths too */
+    uint64_t acl_stripes; /* that have a record with an ACL */
     struct path_filter paths;
     struct extent *extents;
     size_t extents_count;
@@ -103,7 +104,8 @@ void loaded_peek(const struct loaded_records *l, size_t index, struct history_re
 struct record_verdict {
     /* The last two leave a marker. */
     enum { VERDICT_KEEP, VERDICT_DROP, VERDICT_FORGET, VERDICT_THIN } kind;
-    uint32_t directory_len; /* for VERDICT_THIN: the marker has this part of the record's path */
+    uint32_t
+        directory_len; /* for VERDICT_THIN: the marker has this part of the record's path */
 };
 typedef struct record_verdict (*judge_fn)(void *ctx, const struct history_record *peeked);
 

@@ -51,7 +51,8 @@ static void resume(struct recorder *r, struct kv_view *view, uint64_t from,
 void recorder_reach(struct recorder *r, struct kv_view *view, uint64_t zxid,
                     uint64_t time_ms)
 {
-    if (time_ms == 0) return; /* the first transaction must date the beginning of the history */
+    if (time_ms == 0)
+        return; /* the first transaction must date the beginning of the history */
     if (zxid != r->zxid) resume(r, view, zxid + 1, time_ms);
     r->zxid = zxid;
 }
@@ -133,7 +134,8 @@ static void add_records(struct recorder *r, const struct txn *t, uint64_t zxid)
          priors_next(&all, &prior);) {
         if (prior.kind == OP_TOUCH && prior.node.acl.len == 0) continue;
         describe(&record, &prior);
-        if (prior.lacks_data || (!has_room && record.old.len + record.new.len > SMALL_VALUES_BYTES))
+        if (prior.lacks_data ||
+            (!has_room && record.old.len + record.new.len > SMALL_VALUES_BYTES))
             record_encode_marker(&r->blocks, &record);
         else record_encode(&r->blocks, &record);
         if (prior.kind == OP_DELETE) add_tree_acl(r, &record);

@@ -12,7 +12,8 @@
 enum {
     /* Beyond this, a marker replaces a large change, so that a burst costs only its own history. */
     RECORDER_VALUES_BYTES_MAX = 64 << 20,
-    RECORDER_BYTES_MAX = RECORDER_VALUES_BYTES_MAX + (80 << 20), /* and one transaction more */
+    RECORDER_BYTES_MAX =
+        RECORDER_VALUES_BYTES_MAX + (80 << 20), /* and one transaction more */
     RECORDER_USERS = 64,
 };
 

@@ -23,7 +23,7 @@ struct scan {
     struct buf found;
     struct buf room; /* for the record that is added */
     uint32_t count;
-    uint64_t oldest; /* of the changes that were found */
+    uint64_t oldest;     /* of the changes that were found */
     bool wants_thinning; /* and no other record */
 };
 
@@ -76,7 +76,8 @@ static bool matches(const struct scan *s, const struct history_record *r)
     if (r->kind == RECORD_ACL || r->kind == RECORD_TREE_ACL) return false;
     if (record_is_thinning(r)) {
         if (q->kind != SEARCH_PAGE && !s->wants_thinning) return false;
-        return is_below(q->path, r->path) || (q->recursive && path_is_within(r->path, q->path));
+        return is_below(q->path, r->path) ||
+               (q->recursive && path_is_within(r->path, q->path));
     }
     if (s->wants_thinning) return false;
     if (record_is_erasure(r) && erasure_covers(r, q->path)) return true;
@@ -220,7 +221,8 @@ static bool seems_absent(const struct scan *s)
     struct history_record r;
 
     if (!record_peek(&found, &r) || !record_decode_rest(&r)) return true;
-    return r.kind == RECORD_CREATE || (r.kind <= RECORD_DELETE && is_wanted(s->q, r.czxid, 0, r.ctime_ms));
+    return r.kind == RECORD_CREATE ||
+           (r.kind <= RECORD_DELETE && is_wanted(s->q, r.czxid, 0, r.ctime_ms));
 }
 
 /* The node's creation and deletion may have been discarded (H7 in thinning.h). */
@@ -365,7 +367,8 @@ uint64_t journal_gap_zxid(const struct journal *j, struct bytes recent, uint64_t
     for (size_t i = 0; i < j->count; through = j->segments[i++].covers.through) {
         if (j->segments[i].covers.from > through + 1) gap = j->segments[i].covers.from - 1;
     }
-    for (struct reader all = reader_of(recent); block_next(&all, &b); through = b.covers.through) {
+    for (struct reader all = reader_of(recent); block_next(&all, &b);
+         through = b.covers.through) {
         if (b.covers.from > through + 1) gap = b.covers.from - 1;
     }
     return through < zxid ? zxid : gap;

@@ -9,7 +9,7 @@
 #include "core/history/thinning.h"
 
 enum {
-    TICK_MS = 100,       /* longer than the authors take to arrive */
+    TICK_MS = 100,      /* longer than the authors take to arrive */
     BURST_TICK_MS = 25, /* while so many bytes wait: */
     BURST_BYTES = 2 << 20,
     IDLE_TICK_MS = 1000, /* it notices a filling disk this soon */

@@ -5,9 +5,10 @@
 #include "core/base/hash.h"
 
 enum {
-    DIRECTORY_SLOTS = 1 << 16, /* a collision only gives a quiet directory accounts of its own */
+    DIRECTORY_SLOTS =
+        1 << 16, /* a collision only gives a quiet directory accounts of its own */
     DIRECTORY_DEPTH_MAX = 16,
-    BUSY_PART = 32, /* of the limit */
+    BUSY_PART = 32,    /* of the limit */
     LIFETIME_BITS = 4, /* lifetimes within a factor of 16 share an account */
 };
 
@@ -68,7 +69,8 @@ static uint64_t hash_of(struct thinning *t, const struct history_record *r, uint
 /* Directories may exceed the table's limit, because few are busy. NULL: there is no room. */
 static struct usage *account_of(struct thinning *t, uint64_t hash, bool is_of_directory)
 {
-    if (2 * t->count >= t->size && (t->count < THINNING_NODES_MAX || 4 * t->count >= 3 * t->size))
+    if (2 * t->count >= t->size &&
+        (t->count < THINNING_NODES_MAX || 4 * t->count >= 3 * t->size))
         grow(t);
     struct usage *u = slot_of(t, hash);
 
@@ -93,7 +95,8 @@ static struct bytes descend(struct bytes path, struct bytes above)
     if (above.len == 0) return bytes_of(path.ptr, 1);
     const uint8_t *slash = memchr(path.ptr + above.len, '/', path.len - above.len);
 
-    if (slash == path.ptr + above.len) slash = memchr(slash + 1, '/', path.len - above.len - 1);
+    if (slash == path.ptr + above.len)
+        slash = memchr(slash + 1, '/', path.len - above.len - 1);
     return bytes_of(path.ptr, slash == NULL ? 0 : (size_t) (slash - path.ptr));
 }
 
@@ -103,7 +106,8 @@ static struct bytes charge_directories(struct thinning *t, struct bytes path, si
 {
     struct bytes at = { 0 }, busy = bytes_of(path.ptr, 1);
 
-    for (int depth = 0; depth < DIRECTORY_DEPTH_MAX && (at = descend(path, at)).len > 0; depth++) {
+    for (int depth = 0; depth < DIRECTORY_DEPTH_MAX && (at = descend(path, at)).len > 0;
+         depth++) {
         uint64_t *total = &t->directories[hash_keyed(at, seed) % DIRECTORY_SLOTS];
 
         if ((*total += bytes) > t->busy_bytes) busy = at;
@@ -111,7 +115,8 @@ static struct bytes charge_directories(struct thinning *t, struct bytes path, si
     return busy;
 }
 
-static struct usage *directory_account(struct thinning *t, const struct history_record *peeked,
+static struct usage *directory_account(struct thinning *t,
+                                       const struct history_record *peeked,
                                        struct bytes directory, uint64_t seed)
 {
     struct history_record r = *peeked;
@@ -135,9 +140,10 @@ static void count_record(struct thinning *t, const struct history_record *r, uin
         if (is_of_directory) (void) charge_directories(t, r->path, r->raw.len, seed);
         return;
     }
-    struct usage *u = is_of_directory
-                          ? directory_account(t, r, charge_directories(t, r->path, 0, seed), seed)
-                          : account_of(t, hash_of(t, r, seed), false);
+    struct usage *u =
+        is_of_directory
+            ? directory_account(t, r, charge_directories(t, r->path, 0, seed), seed)
+            : account_of(t, hash_of(t, r, seed), false);
 
     if (u != NULL) add_bytes(u, r->raw.len);
 }
@@ -202,15 +208,17 @@ static bool is_first_marker(struct thinning *t, struct bytes directory, uint64_t
     return is_first;
 }
 
-static struct record_verdict judge_for_directory(struct thinning *t,
-                                                 const struct history_record *r, uint64_t seed)
+static struct record_verdict
+judge_for_directory(struct thinning *t, const struct history_record *r, uint64_t seed)
 {
     const struct bytes directory = charge_directories(t, r->path, 0, seed);
 
-    if (!spend(t, directory_account(t, r, directory, seed), r)) return verdict_of(VERDICT_KEEP);
+    if (!spend(t, directory_account(t, r, directory, seed), r))
+        return verdict_of(VERDICT_KEEP);
     struct usage *node = slot_of(t, hash_of(t, r, seed));
 
-    if (r->kind == RECORD_DELETE && node->hash != 0) node->is_cut = true; /* its changes go too */
+    if (r->kind == RECORD_DELETE && node->hash != 0)
+        node->is_cut = true; /* its changes go too */
     if (!is_first_marker(t, directory, seed)) return verdict_of(VERDICT_DROP);
     return (struct record_verdict){ VERDICT_THIN, (uint32_t) directory.len };
 }
@@ -221,7 +229,8 @@ static struct record_verdict judge(void *ctx, const struct history_record *r)
     struct thinning *t = cut->thinning;
 
     if (record_is_thinning(r))
-        return verdict_of(is_first_marker(t, r->path, cut->seed) ? VERDICT_KEEP : VERDICT_DROP);
+        return verdict_of(is_first_marker(t, r->path, cut->seed) ? VERDICT_KEEP
+                                                                 : VERDICT_DROP);
     if (r->kind == RECORD_TREE_ACL) return verdict_of(VERDICT_KEEP);
     struct usage *u = slot_of(t, hash_of(t, r, cut->seed));
 
@@ -229,7 +238,8 @@ static struct record_verdict judge(void *ctx, const struct history_record *r)
     if (counts_for_directory(t, r)) return judge_for_directory(t, r, cut->seed);
     if (u->hash == 0) return verdict_of(VERDICT_KEEP);
     u->is_cut = r->kind == RECORD_FORGOTTEN || spend(t, u, r);
-    return verdict_of(u->is_cut && r->kind != RECORD_FORGOTTEN ? VERDICT_FORGET : VERDICT_KEEP);
+    return verdict_of(u->is_cut && r->kind != RECORD_FORGOTTEN ? VERDICT_FORGET
+                                                               : VERDICT_KEEP);
 }
 
 static void begin(struct thinning *t, struct journal *j)

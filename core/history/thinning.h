@@ -36,7 +36,7 @@ struct thinning {
     size_t size, count;
     uint64_t *directories; /* bytes of the creations and deletions below them, by hash */
     uint64_t busy_bytes;   /* a directory with more is busy */
-    struct buf room; /* for series_of() */
+    struct buf room;       /* for series_of() */
 };
 
 void thinning_fini(struct thinning *t);

@@ -40,7 +40,8 @@ bool acl_admits_below(struct acl_subject subject, struct kv_view *view, struct b
     struct node n;
 
     for (;; path = path_parent(path)) {
-        if (node_read_head(view, path, &n) && !acl_admits(subject, path, n.acl, ACL_READ, steps))
+        if (node_read_head(view, path, &n) &&
+            !acl_admits(subject, path, n.acl, ACL_READ, steps))
             return false;
         if (path.len <= top.len) return true;
     }

@@ -30,7 +30,8 @@ static void append(struct priors *p, struct kv_view *v, const struct op *op,
                    const struct node *n)
 {
     const bool replaces = op->kind == OP_SET || op->kind == OP_DELETE;
-    struct prior prior = { op->kind, op->path, op->data, *n, replaces && p->all.len > PRIORS_BYTES_MAX };
+    struct prior prior = { op->kind, op->path, op->data, *n,
+                           replaces && p->all.len > PRIORS_BYTES_MAX };
 
     if (replaces && !prior.lacks_data) CHECK(node_load_data(v, op->path, &prior.node));
     else prior.node.data = (struct bytes){ 0 };

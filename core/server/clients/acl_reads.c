@@ -168,7 +168,8 @@ static bool find_acl_above(const struct service *s, struct bytes path, uint64_t 
     const bool is_live = s->feed.audience == WATCH_FIRE_LIVE;
     struct node n;
     const bool found =
-        (is_live && deletions_find(&driver_queries(s->driver)->machine->deletions, path, &n)) ||
+        (is_live &&
+         deletions_find(&driver_queries(s->driver)->machine->deletions, path, &n)) ||
         node_read_head(driver_view(s->driver), path, &n);
 
     *acl = found ? n.acl : (struct bytes){ 0 };
@@ -176,7 +177,8 @@ static bool find_acl_above(const struct service *s, struct bytes path, uint64_t 
            !may_have_lost_acls(s, zxid);
 }
 
-bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid, struct bytes *open)
+bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
+                        struct bytes *open)
 {
     struct bytes acl;
 
@@ -193,8 +195,8 @@ bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
     return false;
 }
 
-enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e, uint64_t zxid,
-                                      size_t top_len)
+enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e,
+                                      uint64_t zxid, size_t top_len)
 {
     struct node n = { 0 };
 

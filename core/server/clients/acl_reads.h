@@ -43,10 +43,11 @@ enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uin
 /* A private directory also hides the events below it from a watch of a tree. False if no directory
  * above the event can do that for any connection. *open is empty for a transaction's first event, and
  * spares the others the directories that were already checked. */
-bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid, struct bytes *open);
+bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
+                        struct bytes *open);
 /* Checks the directories above the event whose paths have at least `top_len` bytes. */
-enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e, uint64_t zxid,
-                                      size_t top_len);
+enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e,
+                                      uint64_t zxid, size_t top_len);
 
 /* Filters paths for a client that has not logged in. All zero but `view` is a new filter. */
 struct public_names {

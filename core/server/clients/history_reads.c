@@ -68,7 +68,8 @@ static bool may_have_missed_acl(const struct service *s, const struct history_re
 {
     struct node n;
 
-    return r->kind <= RECORD_DELETE && r->zxid < read->query.gap_zxid && acls_may_be_unknown(s) &&
+    return r->kind <= RECORD_DELETE && r->zxid < read->query.gap_zxid &&
+           acls_may_be_unknown(s) &&
            !(node_read_head(driver_view(s->driver), r->path, &n) && n.czxid == r->czxid);
 }
 
@@ -100,7 +101,8 @@ enum history_sight history_read_sight(struct service *s, const struct history_re
         !acl_admits(subject, path, r->acl, ACL_READ, &steps) ||
         !acl_admits_below(subject, view, top, path, &steps))
         return HISTORY_HIDES;
-    if (may_have_missed_acl(s, read, r) && !acl_admits(subject, path, ACL_OF_NOBODY, ACL_READ, &steps))
+    if (may_have_missed_acl(s, read, r) &&
+        !acl_admits(subject, path, ACL_OF_NOBODY, ACL_READ, &steps))
         return HISTORY_LACKS_ACL;
     const bool may_change = holds(subject, PERMISSION_WRITE, path) &&
                             (!node_read_head(view, path, &n) ||

@@ -62,7 +62,8 @@ static enum acl_verdict judge_above(struct firing_check *k, const struct event *
         v->above_zxid = k->zxid;
         v->above_may_hide = acl_above_may_hide(k->conn->service, e, k->zxid, &k->open);
     }
-    return v->above_may_hide ? conn_acl_judge_above(k->conn, e, k->zxid, f->path_len) : ACL_SHOWS;
+    return v->above_may_hide ? conn_acl_judge_above(k->conn, e, k->zxid, f->path_len)
+                             : ACL_SHOWS;
 }
 
 /* The client has lost a watch's path, a hidden event has used up its watch, or it did not see all of
@@ -78,7 +79,9 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
                            const struct changes *changes,
                            const struct watch_firing **firings, size_t *count)
 {
-    struct firing_check k = { .conn = c, .zxid = zxid, .checks_acls = conn_acl_may_hide(c, zxid) };
+    struct firing_check k = { .conn = c,
+                              .zxid = zxid,
+                              .checks_acls = conn_acl_may_hide(c, zxid) };
     struct event_verdict *verdicts =
         verdicts_for(&c->service->verdicts, changes_count(changes));
     const struct watch_firing *f = *firings;

@@ -202,10 +202,12 @@ static void a_file_that_is_deleted_while_it_is_written_gives_no_other_value(void
     const struct journal *j = &history.journal;
 
     j->files.remove(j->files.ctx, j->segments[j->count - 1].number);
-    j->segments[j->count - 1].extents[0].bytes += 1 << 20; /* the next block begins an extent */
+    j->segments[j->count - 1].extents[0].bytes +=
+        1 << 20; /* the next block begins an extent */
     change(OP_SET, "/a", "2");
     memory_history_store(&history, true);
-    j->segments[j->count - 1].extents[0].bytes = j->segments[j->count - 1].extents[1].offset;
+    j->segments[j->count - 1].extents[0].bytes =
+        j->segments[j->count - 1].extents[1].offset;
     IS(first_after("/a", 1), 'g');
     end();
 }

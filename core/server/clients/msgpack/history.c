@@ -154,11 +154,13 @@ static void answer_page(struct conn *c, const struct asked *a)
 
     for (struct reader all = reader_of(buf_bytes(&q->found)); record_peek(&all, &r);
          last = r) {
-        const enum history_sight sight =
-            record_decode_rest(&r) ? history_read_sight(c->service, &a->read, &r) : HISTORY_HIDES;
+        const enum history_sight sight = record_decode_rest(&r)
+                                             ? history_read_sight(c->service, &a->read, &r)
+                                             : HISTORY_HIDES;
         const bool shows = sight >= HISTORY_SHOWS_CHANGE;
 
-        if (shows) put_entry(&changes.items, &r, q->search.path, sight == HISTORY_SHOWS_VALUES);
+        if (shows)
+            put_entry(&changes.items, &r, q->search.path, sight == HISTORY_SHOWS_VALUES);
         changes.count += shows;
         is_partial |= !shows;
     }
@@ -217,7 +219,8 @@ static void answer_value(struct conn *c, const struct asked *a)
          (record_is_thinning(&r) || (r.kind == RECORD_GAP && a->mzxid < r.czxid)))) {
         code = a->unchanged_code;
         if (!a->is_null) r.old = a->data.len > 0 ? buf_bytes(&a->data) : BYTES_LIT("");
-    } else if ((sight = history_read_sight(c->service, &a->read, &r)) < HISTORY_SHOWS_CHANGE) {
+    } else if ((sight = history_read_sight(c->service, &a->read, &r)) <
+               HISTORY_SHOWS_CHANGE) {
         code = sight == HISTORY_HIDES ? ERR_NOT_PERMITTED : ERR_LAGGED;
     } else if (record_is_erasure(&r)) {
         return rpc_error(conn_out(c), a->msgid, ERR_LAGGED,
@@ -229,8 +232,9 @@ static void answer_value(struct conn *c, const struct asked *a)
             r.kind == RECORD_CREATE ? ERR_NO_NODE : check_creation(q, r.czxid, r.ctime_ms);
     }
     if (code == 0 && sight != HISTORY_SHOWS_VALUES)
-        return rpc_error(conn_out(c), a->msgid, ERR_NOT_PERMITTED,
-                         "not_permitted: a past value needs the permission `write` on its path");
+        return rpc_error(
+            conn_out(c), a->msgid, ERR_NOT_PERMITTED,
+            "not_permitted: a past value needs the permission `write` on its path");
     (void) put_value(conn_out(c), a->msgid, code, r.old, q->zxid);
 }
 
