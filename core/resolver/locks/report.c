@@ -109,11 +109,21 @@ static int descending(uint64_t a, uint64_t b)
     return (a < b) - (a > b);
 }
 
+/* Idle workers and standby leaders wait by design, so their time shows no contention. */
+static uint64_t contention_ms(const struct ranked_lock *e)
+{
+    const struct bytes recipe = lock_recipe(e->lock);
+
+    if (bytes_equal(recipe, BYTES_LIT("queue"))) return 0;
+    return bytes_equal(recipe, BYTES_LIT("election")) ? 0 : e->waited_ms;
+}
+
 static int by_rank(const void *a, const void *b)
 {
     const struct ranked_lock *x = a, *y = b;
-    int order = descending(x->waited_ms, y->waited_ms);
+    int order = descending(contention_ms(x), contention_ms(y));
 
+    if (order == 0) order = descending(x->waited_ms, y->waited_ms);
     if (order == 0) order = descending(x->calls.len, y->calls.len);
     if (order == 0) order = descending(x->lock->grant_count > 0, y->lock->grant_count > 0);
     if (order == 0)

@@ -4,13 +4,22 @@
 #include "core/server/admin/api_fields.h"
 #include "core/server/admin/api_list.h"
 #include "core/server/admin/api_sessions.h"
+#include "core/tree/path.h"
 
 static struct lock_summary list_locks(const struct api_request *q, struct lock_query query)
 {
     const struct recipe_viewer viewer = login_viewer(q->admin, q->login);
+    struct buf path = { 0 };
 
+    http_value(q->http, "path", &path); /* of the only lock to list */
+    if (path.len > 0)
+        query.path = path_check(buf_bytes(&path)) == 0 ? buf_bytes(&path) : BYTES_LIT("/");
     query.viewer = &viewer;
-    return resolver_list_locks(driver_resolver(q->admin->driver), &query);
+    const struct lock_summary s =
+        resolver_list_locks(driver_resolver(q->admin->driver), &query);
+
+    buf_fini(&path);
+    return s;
 }
 
 static void put_summary(struct buf *out, const struct lock_summary *s)

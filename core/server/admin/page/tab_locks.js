@@ -33,23 +33,23 @@ async function deadlocks() {
   l.rows.length < DEADLOCKS_KEPT ? '' : el('p', { class: 'warn' }, 'The leader keeps only ' + DEADLOCKS_KEPT + ' of each state, so there may be more.')];
 }
 
-/** @type {() => Promise<Content>} */
-async function holdersAndWaiters() {
-  const l = await list('holds', 'holds');
+/** @type {(query?: Record<string, string>) => Promise<Content>} */
+async function holdersAndWaiters(query) {
+  const l = await list('holds', 'holds', query);
   return [missingHolders(l), pagedTable(l, ['/path', 'recipe', 'state', 'user', '/client', '#session', '#token', '#for'],
-    x => [nodeLink(text(x.path)), text(x.recipe), [el('span', { class: x.state === 'holds' ? 'pill' : 'warn' }, x.state), x.detail ? el('small', {}, text(x.detail)) : ''],
+    x => [lockLink(text(x.path)), text(x.recipe), [el('span', { class: x.state === 'holds' ? 'pill' : 'warn' }, x.state), x.detail ? el('small', {}, text(x.detail)) : ''],
       text(x.user), clientOf(l, x), text(x.session), text(x.token), (x.older ? 'over ' : '') + since(l, x.since_ms)],
     l.complete ? 'No client holds or waits for a lock or another grant.' : 'None is known yet.')];
 }
 
-/** @type {() => Promise<Content>} */
-async function hottestLocks() {
-  const l = await list('locks', 'locks');
+/** @type {(query?: Record<string, string>) => Promise<Content>} */
+async function hottestLocks(query) {
+  const l = await list('locks', 'locks', query);
   /** @type {(ms: number) => string} */
   const time = ms => ms < 10000 ? count(ms) + ' ms' : duration(ms);
   return [note('Totals cover the term of this leader, which began ' + ago(l, l.since_ms) + '. The leader forgets idle locks when its table is full.'),
     pagedTable(l, ['/path', 'recipe', '#total wait', '#acquisitions', '#mean hold', '#holders', '#waiters'],
-      x => [nodeLink(text(x.path)), text(x.recipe), time(x.wait_ms), count(x.acquisitions), x.holds ? time(x.hold_ms / x.holds) : UNKNOWN,
+      x => [lockLink(text(x.path)), text(x.recipe), time(x.wait_ms), count(x.acquisitions), x.holds ? time(x.hold_ms / x.holds) : UNKNOWN,
         count(x.holders), count(x.waiters)], 'None is known.'), command('tidelock locks')];
 }
 
