@@ -124,6 +124,16 @@ def a_deleted_node_is_found_from_its_parent_and_a_change_shows_its_difference():
 
 
 @rule
+def a_list_has_a_way_back_and_a_name_of_spaces_is_visible():
+    root.call("multi", [["create", "/many/" + name, b"", {"parents": True}]
+                        for name in ["  "] + ["n%03d" % number for number in range(500)]])
+    show("tree=/many", "␣␣", "n100")
+    for label, name in (("Next page", "n300"), ("Next page", "n499"), ("Previous page", "n300")):
+        click(label)
+        browser.wait_for(name)
+
+
+@rule
 def a_reader_sees_no_past_value():
     root.call("create", "/elsewhere", b"s3cret")
     root.call("set", "/elsewhere", b"public")

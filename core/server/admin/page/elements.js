@@ -57,7 +57,7 @@ const card = (title, ...children) => el('section', { class: 'card' }, el('h2', {
 /** One of the server's messages, as a sentence. @type {(words: string) => Content} */
 const sentence = words => (words[0].toUpperCase() + words.slice(1) + '.').split('`').map((part, i) => i % 2 ? el('code', {}, part) : part);
 /** @type {(path: string, label?: string) => Content} */
-const nodeLink = (path, label = path) => path[0] === '/' ? el('a', { href: '#tree=' + encodeURIComponent(path) }, label) : label;
+const nodeLink = (path, label = path) => path[0] === '/' ? el('a', { href: '#tree=' + encodeURIComponent(path) }, label.replace(/^ +| +$/g, run => '␣'.repeat(run.length))) : label;
 
 /**
  * The page changes nothing in the cluster. It only shows commands that the user can copy.

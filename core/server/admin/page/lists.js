@@ -5,7 +5,7 @@
 // The key stays in this tab's session storage, and is sent only to this server.
 const KEY = 'tidelock-key';
 const REQUEST_MS_MAX = 5000, LIST_REQUESTS_MAX = 10;
-/** The start of the visible page, for each list that is not on its first. @type {Map<string, string>} */
+/** The starts of the pages up to the visible one, without the first, for each list. @type {Map<string, string[]>} */
 const cursors = new Map();
 
 /** A failed request. Its status is 0 if the server did not respond. */
@@ -52,7 +52,7 @@ async function cardOf(title, content) {
  * @type {(route: string, field: string, query?: Record<string, string>, wanted?: number) => Promise<Json>}
  */
 async function list(route, field, query = {}, wanted = 200) {
-  const start = cursors.get(route) ?? '', filter = byId('filter').value, rows = [], clients = new Map();
+  const start = cursors.get(route)?.at(-1) ?? '', filter = byId('filter').value, rows = [], clients = new Map();
   for (let after = start, requests = 1, partial = false; ; requests++) {
     const page = await api(route, { ...query, filter, after });
     rows.push(...page[field]);
@@ -63,17 +63,18 @@ async function list(route, field, query = {}, wanted = 200) {
   }
 }
 
-/** @type {(label: string, route: string, cursor: string) => Element} */
-const pageButton = (label, route, cursor) => el('button', { onclick: () => { cursors.set(route, cursor); refresh(); } }, label);
+/** @type {(label: string, route: string, starts: string[]) => Element} */
+const pageButton = (label, route, starts) => el('button', { onclick: () => { cursors.set(route, starts); refresh(); } }, label);
 
 /** A table of what list() returned. @type {(l: Json, heads: string[], row: (item: Json) => Content[], empty: string) => Content} */
 function pagedTable(l, heads, row, empty) {
   if (!l.start && !l.next && !l.truncated) return table(heads, l.rows.map(row), l.filter ? 'Nothing matches the filter.' : empty);
-  const total = l.count === undefined || l.filter ? '' : ' of ' + count(l.count);
+  const total = l.count === undefined || l.filter ? '' : ' of ' + count(l.count), starts = cursors.get(l.route) ?? [];
   return [table(heads, l.rows.map(row), 'This part of the list has no matching rows.'),
     el('p', { class: 'warn' }, 'The list is incomplete. Rows shown: ' + count(l.rows.length) + total + '. ',
       l.truncated ? 'The server stopped after many entries that are deleted, or that you may not read. ' : '',
-      l.start ? pageButton('First page', l.route, '') : '', ' ', l.next ? pageButton('Next page', l.route, l.next) : '')];
+      l.start ? [pageButton('First page', l.route, []), ' ', pageButton('Previous page', l.route, starts.slice(0, -1))] : '', ' ',
+      l.next ? pageButton('Next page', l.route, [...starts, l.next]) : '')];
 }
 
 /** A table of a list that arrived whole. @type {(heads: string[], rows: Content[][], empty: string) => Element} */
