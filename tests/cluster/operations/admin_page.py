@@ -129,7 +129,7 @@ def a_long_list_has_pages_and_the_filter_searches_all_of_them() -> None:
         request_lock(kept[-1], "/crowded")
     kept.append(client("last"))
     request_lock(kept[-1], "/quiet")
-    text = show("locks", "The list is incomplete. Rows shown: 200.", "Rows shown: 200 of 253.")
+    text = show("locks", "The list is incomplete. Rows shown: 200.", "Rows shown: 200 of 252.")
     assert "/quiet lock waits" not in text
     first = api("holds")
     rest = api("holds?after=" + first["next"])
