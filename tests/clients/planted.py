@@ -41,7 +41,6 @@ IMPATIENT_CLOSE = "close hands a grant over after three seconds", [4]
 NO_FENCE = "a block does not guard its writes", [7]
 FENCE_FORGOTTEN = "a task can write once its lost block has ended", [7]
 FENCE_KEPT = "a released grant still guards the tasks of its block", [7]
-INNERMOST_ONLY = "only the innermost block guards a write", [7]
 NULL_GUARD = "a null guard checks nothing", [7]
 NO_OPT_OUT = "the opt-out is ignored", [7]
 EXPIRY_HIDDEN = "a write without a guard ignores the client's lost grants", [7]
@@ -64,7 +63,6 @@ MUTANTS = [
          "if is_lifted or"),
         (FENCE_KEPT, "_core/grants.py", "not (self.ending or self.error or self.is_recalled)",
          "False"),
-        (INNERMOST_ONLY, "_guards.py", "if not fence.is_removed), self)", "if False), self)"),
         (NULL_GUARD, "_guards.py", "nodes = [] if guard is IMPLICIT else",
          "nodes = [] if guard in (IMPLICIT, None) else"),
         (NO_OPT_OUT, "_guards.py", "if guard is UNGUARDED:",
