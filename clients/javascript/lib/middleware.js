@@ -7,7 +7,9 @@ const { interrupt } = require('./symbols')
 const { after, duration } = require('./time')
 
 const GRACE_MS = 30000
-const UNAVAILABLE = ['busy', 'closed', 'disk_full', 'lock_lost', 'no_quorum', 'resting', 'session_expired', 'timeout', 'unreachable']
+const UNAVAILABLE = [
+  'busy', 'closed', 'disk_full', 'lock_lost', 'no_quorum', 'resting', 'session_expired', 'timeout', 'unreachable'
+]
 
 /** Replaces each `{name}` with a parameter of the route, which becomes part of one path component. */
 const fill = (template, { params }) => template.replace(/{(\w+)}/g, (_, name) => {

@@ -42,6 +42,14 @@ def test_a_false_guard_is_an_error(client, path, guard):
     assert not client.exists(path)
 
 
+def test_the_thread_of_an_inner_block_is_guarded_by_the_outer_one(client, other, path):
+    with pytest.raises(tidelock.LockLost), client.lock(path + "-outer") as outer:
+        with client.lock(path + "-inner"):
+            other.delete(outer.path)
+            with pytest.raises(tidelock.GuardFailed):
+                client.create(path)
+
+
 def test_a_mutex_guards_its_thread_until_the_release(client, other, path):
     mutex = client.mutex(path + "-lock")
     mutex.acquire()
