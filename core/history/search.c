@@ -233,8 +233,13 @@ static void find_thinning(struct scan *s)
     s->wants_thinning = true;
     s->count = 0;
     find(s);
-    if (s->count > 0) buf_drop(&s->found, len);
-    else s->count = len > 0;
+    if (s->count > 0) { /* the marker comes first */
+        buf_clear(&s->room);
+        buf_put(&s->room, s->found.ptr, len);
+        buf_drop(&s->found, len);
+        buf_put_bytes_raw(&s->found, buf_bytes(&s->room));
+    }
+    s->count += len > 0;
 }
 
 /* --- H5 --- */

@@ -17,7 +17,7 @@ static struct acl_subject subject_of(const struct conn *c)
 }
 
 /* Only the native protocol reports progress. */
-static bool is_bound(const struct conn *c)
+bool conn_is_bound_by_acls(const struct conn *c)
 {
     if (c->wire->progress == NULL) return false;
     const struct acl_subject subject = subject_of(c);
@@ -44,7 +44,8 @@ bool conn_acl_hides_path(const struct conn *c, struct kv_view *view, struct byte
     struct node n;
 
     meter_add(c, METER_NAME_STEPS);
-    return is_bound(c) && node_read_head(view, path, &n) && conn_acl_hides(c, path, &n);
+    return conn_is_bound_by_acls(c) && node_read_head(view, path, &n) &&
+           conn_acl_hides(c, path, &n);
 }
 
 bool conn_sees_acl(const struct conn *c, struct bytes path, struct bytes acl)
@@ -120,7 +121,7 @@ bool conn_acl_may_hide(const struct conn *c, uint64_t zxid)
 
     return (zxid <= driver_tally(s->driver)->private_zxid ||
             zxid <= s->feed.recalled_zxid) &&
-           is_bound(c);
+           conn_is_bound_by_acls(c);
 }
 
 bool acls_may_be_unknown(const struct service *s)
@@ -171,10 +172,10 @@ static bool find_acl_above(const struct service *s, struct bytes path, uint64_t 
         (is_live &&
          deletions_find(&driver_queries(s->driver)->machine->deletions, path, &n)) ||
         node_read_head(driver_view(s->driver), path, &n);
+    const bool existed = found && n.czxid <= zxid; /* a later node's ACL hides nothing */
 
-    *acl = found ? n.acl : (struct bytes){ 0 };
-    return is_live || (found && n.czxid <= zxid && n.aversion == 0) ||
-           !may_have_lost_acls(s, zxid);
+    *acl = existed ? n.acl : (struct bytes){ 0 };
+    return is_live || (existed && n.aversion == 0) || !may_have_lost_acls(s, zxid);
 }
 
 bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
@@ -196,13 +197,13 @@ bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
 }
 
 enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e,
-                                      uint64_t zxid, size_t top_len)
+                                      uint64_t zxid, size_t *len)
 {
     struct node n = { 0 };
 
-    if (!is_bound(c)) return ACL_SHOWS;
-    for (struct bytes path = e->path; path.len > top_len;) {
+    for (struct bytes path = e->path; !path_is_root(path);) {
         path = path_parent(path);
+        *len = path.len;
         meter_add(c, METER_NODE_STEPS / 2);
         if (!find_acl_above(c->service, path, zxid, &n.acl)) return ACL_UNKNOWN;
         if (conn_acl_hides(c, path, &n)) return ACL_HIDES;
@@ -214,7 +215,7 @@ enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *
 
 bool conn_acl_changed_since(const struct conn *c, uint64_t since)
 {
-    return since < driver_tally(c->service->driver)->acl_zxid && is_bound(c);
+    return since < driver_tally(c->service->driver)->acl_zxid && conn_is_bound_by_acls(c);
 }
 
 /* The nearest common ancestor of the nodes whose ACLs the ops set. */
@@ -250,7 +251,7 @@ void acl_watches_review(struct service *s, struct bytes ops, uint64_t zxid)
         struct conn *c = CONTAINER_OF(at, struct conn, member);
         const uint64_t owner = (uint64_t) (uintptr_t) c;
 
-        if (feed_count_of(&s->feed, owner) > 0 && is_bound(c))
+        if (feed_count_of(&s->feed, owner) > 0 && conn_is_bound_by_acls(c))
             feed_review(&s->feed, owner, zxid - 1, is_elsewhere, &top);
     }
 }

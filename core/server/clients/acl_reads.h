@@ -45,9 +45,11 @@ enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uin
  * spares the others the directories that were already checked. */
 bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
                         struct bytes *open);
-/* Checks the directories above the event whose paths have at least `top_len` bytes. */
+/* False for an administrator, and for ZooKeeper clients, whose port checks ACLs itself. */
+bool conn_is_bound_by_acls(const struct conn *c);
+/* The verdict of the nearest directory above the event that does not show it, and its path's length. */
 enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e,
-                                      uint64_t zxid, size_t top_len);
+                                      uint64_t zxid, size_t *len);
 
 /* Filters paths for a client that has not logged in. All zero but `view` is a new filter. */
 struct public_names {

@@ -37,6 +37,11 @@ struct firing_check {
     uint64_t zxid, since, rules;
     bool checks_acls;
     struct bytes open; /* for acl_above_may_hide() */
+    struct above {
+        const struct event *event;
+        enum acl_verdict verdict;
+        size_t len;
+    } above; /* from conn_acl_judge_above(), for the latest event */
 };
 
 static enum acl_verdict judge_event(const struct firing_check *k, const struct event *e,
@@ -53,17 +58,23 @@ static enum acl_verdict judge_event(const struct firing_check *k, const struct e
     return k->checks_acls ? conn_acl_judge(k->conn, e, k->zxid) : ACL_SHOWS;
 }
 
-/* ZooKeeper's recursive watches check only the node itself. */
+/* Once for all watches of the connection. ZooKeeper's recursive watches check only the node itself. */
 static enum acl_verdict judge_above(struct firing_check *k, const struct event *e,
                                     struct event_verdict *v, const struct watch_firing *f)
 {
-    if (!f->tree || !resumes_watches(k->conn)) return ACL_SHOWS;
-    if (v->above_zxid != k->zxid) {
-        v->above_zxid = k->zxid;
-        v->above_may_hide = acl_above_may_hide(k->conn->service, e, k->zxid, &k->open);
+    if (!f->tree) return ACL_SHOWS;
+    if (k->above.event != e) {
+        k->above = (struct above){ .event = e, .verdict = ACL_SHOWS };
+        if (!conn_is_bound_by_acls(k->conn)) return ACL_SHOWS;
+        if (v->above_zxid != k->zxid) {
+            v->above_zxid = k->zxid;
+            v->above_may_hide = acl_above_may_hide(k->conn->service, e, k->zxid, &k->open);
+        }
+        if (v->above_may_hide)
+            k->above.verdict = conn_acl_judge_above(k->conn, e, k->zxid, &k->above.len);
     }
-    return v->above_may_hide ? conn_acl_judge_above(k->conn, e, k->zxid, f->path_len)
-                             : ACL_SHOWS;
+    return k->above.len >= f->path_len && e->path.len > f->path_len ? k->above.verdict
+                                                                    : ACL_SHOWS;
 }
 
 /* The client has lost a watch's path, a hidden event has used up its watch, or it did not see all of

@@ -244,6 +244,17 @@ def a_private_directory_hides_the_names_below_it_from_watches_and_four_letter_co
 
 
 @rule
+def a_directory_that_became_private_later_hides_no_earlier_event_silently():
+    since = root.call("create", "/again/d/x", b"", parents=True)["zxid"]
+    root.call("delete", "/again/d/x")
+    root.call("delete", "/again/d")
+    create("/again/d", protection=acl((ALL, b"ip", b"127.0.0.1")))
+    with Connection(address) as late:
+        outcome = refusal(late, "watch", "/again", 1, recursive=True, since=since)
+        assert outcome == "lagged" or "/again/d/x" in notes(late), outcome
+
+
+@rule
 def a_changed_acl_makes_only_the_watches_on_its_node_lag():
     create("/c/node")
     with Connection(address) as near, Connection(address) as far:

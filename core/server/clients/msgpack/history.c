@@ -214,9 +214,10 @@ static void answer_value(struct conn *c, const struct asked *a)
 
     if (q->kind == SEARCH_AFTER_TIME && q->after < a->read.query.first_ms)
         return rpc_error(conn_out(c), a->msgid, ERR_BAD_OPTION, TOO_EARLY);
+    /* A record behind a thinning marker shows that the node did change: a restore keeps old times. */
     if (!record_peek(&found, &r) || !record_decode_rest(&r) ||
-        (a->unchanged_code == 0 &&
-         (record_is_thinning(&r) || (r.kind == RECORD_GAP && a->mzxid < r.czxid)))) {
+        (a->unchanged_code == 0 && ((record_is_thinning(&r) && reader_left(&found) == 0) ||
+                                    (r.kind == RECORD_GAP && a->mzxid < r.czxid)))) {
         code = a->unchanged_code;
         if (!a->is_null) r.old = a->data.len > 0 ? buf_bytes(&a->data) : BYTES_LIT("");
     } else if ((sight = history_read_sight(c->service, &a->read, &r)) <
