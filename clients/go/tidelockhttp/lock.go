@@ -23,6 +23,7 @@ func Lock(client *tidelock.Client, path func(*http.Request) string, next http.Ha
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := &response{ResponseWriter: w}
 		err := client.Mutex(path(r)).Do(r.Context(), func(ctx context.Context, lock *tidelock.Grant) error {
+			out.lock = lock
 			next.ServeHTTP(out, r.WithContext(context.WithValue(ctx, grantKey{}, lock)))
 			return nil
 		}, with...)
@@ -33,6 +34,7 @@ func Lock(client *tidelock.Client, path func(*http.Request) string, next http.Ha
 		case tidelock.Name(err) == "bad_path":
 			http.Error(w, "the request does not name a valid lock", http.StatusBadRequest)
 		default: // the error's text could reveal the cluster's addresses
+			w.Header().Del("Content-Length")
 			http.Error(w, "the lock is not available: "+nameOf(err), http.StatusServiceUnavailable)
 		}
 	})
@@ -51,31 +53,38 @@ func Grant(r *http.Request) *tidelock.Grant {
 	return lock
 }
 
-// response records the status, which is 0 until the response has begun.
+// response records the status, which is 0 until the response has begun. After a loss, a success does not begin.
 type response struct {
 	http.ResponseWriter
+	lock   *tidelock.Grant
 	status int
 }
 
-func (r *response) begin(status int) {
+func (r *response) begin(status int) bool {
 	if r.status == 0 && status >= http.StatusOK {
+		if status < http.StatusBadRequest && r.lock.Err() != nil {
+			return false
+		}
 		r.status = status
 	}
+	return true
 }
 
 func (r *response) WriteHeader(status int) {
-	r.begin(status)
-	r.ResponseWriter.WriteHeader(status)
+	if r.begin(status) {
+		r.ResponseWriter.WriteHeader(status)
+	}
 }
 
 func (r *response) Write(data []byte) (int, error) {
-	r.begin(http.StatusOK)
+	if !r.begin(http.StatusOK) {
+		return 0, http.ErrAbortHandler
+	}
 	return r.ResponseWriter.Write(data)
 }
 
 func (r *response) Flush() {
-	if flusher, ok := r.ResponseWriter.(http.Flusher); ok {
-		r.begin(http.StatusOK)
+	if flusher, ok := r.ResponseWriter.(http.Flusher); ok && r.begin(http.StatusOK) {
 		flusher.Flush()
 	}
 }

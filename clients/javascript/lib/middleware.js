@@ -28,8 +28,13 @@ function responded (response, lock, grace) {
     let isPiped = false
     const takeAway = () => resolve(lock[interrupt](createError('cancelled', 'the web client has disconnected')))
     response.end = function (...args) {
+      const isFalseSuccess = lock.loss && this.statusCode < 400
       resolve()
-      return end.apply(this, args)
+      if (!isFalseSuccess) return end.apply(this, args)
+      if (this.headersSent) return this.destroy()
+      for (const name of this.getHeaderNames().filter(name => /^(content-|etag$)/.test(name))) this.removeHeader(name)
+      this.statusCode = 503
+      return end.call(this, 'the lock for this request was lost')
     }
     response.once('pipe', () => {
       isPiped = true

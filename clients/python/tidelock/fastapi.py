@@ -3,14 +3,39 @@
     @app.post("/accounts/{name}", dependencies=[locked(client, "/locks/{name}", wait=5)])
 """
 import contextlib
-from typing import Any, AsyncIterator, Optional
+import enum
+import functools
+import inspect
+from typing import Any, AsyncIterator, Dict, Optional, get_type_hints
 
 from fastapi import Depends, HTTPException, Request
+from pydantic import TypeAdapter
 
 from ._web import UNAVAILABLE, UNAVAILABLE_TEXT, LockPath, lock_path
 from .async_client import AsyncClient
 from .async_grants import AsyncGrant
 from .errors import make_error
+
+
+@functools.lru_cache(maxsize=None)
+def _parser(endpoint: Any, name: str) -> Any:
+    parameter = inspect.signature(endpoint).parameters.get(name)
+    if parameter is None or parameter.annotation is parameter.empty:
+        return str
+    kind = parameter.annotation
+    if isinstance(kind, str):
+        kind = get_type_hints(endpoint)[name]
+    return TypeAdapter(kind).validate_python
+
+
+def _parameters(request: Request) -> Dict[str, object]:
+    """As the endpoint gets them: /accounts/7 and /accounts/07 must name one lock."""
+    parameters = dict(request.path_params)
+    for name, text in parameters.items():
+        with contextlib.suppress(ValueError):  # FastAPI rejects the request
+            value = _parser(request.scope["endpoint"], name)(text)
+            parameters[name] = value.value if isinstance(value, enum.Enum) else value
+    return parameters
 
 
 def locked(client: AsyncClient, path: LockPath, wait: Optional[float] = None, *,
@@ -24,7 +49,7 @@ def locked(client: AsyncClient, path: LockPath, wait: Optional[float] = None, *,
                                        "use no threads. A `def` endpoint can still use a Client")
 
     async def hold(request: Request) -> AsyncIterator[AsyncGrant]:
-        name = lock_path(path, request, request.path_params)
+        name = lock_path(path, request, _parameters(request))
         async with contextlib.AsyncExitStack() as block:
             try:
                 lock = await block.enter_async_context(

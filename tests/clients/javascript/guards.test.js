@@ -105,6 +105,21 @@ test('a web handler that does not respond after a disconnect loses its lock, and
   await assert.rejects(outcome, { ...FENCED, message: /handed over/ })
 })
 
+test('a web handler reports success after its own release, but not after a loss', async t => {
+  const middleware = client.lockRequest(request => request.url)
+  const web = createServer((request, response) => middleware(request, response, async () => {
+    const { lock } = response.locals
+    if (request.url === '/released') await lock.release()
+    else await Promise.all([other.delete(lock.path, { guard: UNGUARDED }), aborted(lock.signal)])
+    response.setHeader('content-length', 2).end('ok')
+  }))
+  t.after(() => web.close())
+  await new Promise(resolve => web.listen(0, '127.0.0.1', resolve))
+  const statusOf = path => new Promise(resolve => get(`http://127.0.0.1:${web.address().port}${path}`, { agent: false },
+    response => response.resume().on('end', () => resolve(response.statusCode))))
+  assert.deepEqual([await statusOf('/released'), await statusOf('/taken-away')], [200, 503])
+})
+
 test('an upgrade guards in place of its read lock', async () => {
   await (await client.readLock('/upgrade-lock')).use(async reader => {
     const writer = await reader.upgrade()

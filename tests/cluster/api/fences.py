@@ -132,11 +132,11 @@ def a_new_leader_knows_which_grants_of_a_waiting_call_were_released():
     fails = wait(holder, "my.when", "/moved/go", fence=[released, kept])
     same(attempt(holder, "delete", released[0]), "ok")
     wait_for(lambda: len(other.insist("children", "/tidelock/calls")["children"]) == 2, "records")
-    old = cluster.leader()
-    with cluster.connect(old) as connection:
-        connection.call("transfer")
-    wait_for(lambda: cluster.leader() != old, "another leader")
-    other.write("multi", [["delete", kept[0]], ["create", "/moved/go", None]])
+    old, origin = cluster.leader(), cluster.follower()
+    new, = cluster.nodes.keys() - {old, origin}
+    with cluster.frozen(origin), cluster.connect(old) as one, cluster.connect(new) as two:
+        one.call("transfer", node=new)  # the loss precedes the calls' arrival at the new leader
+        two.call("multi", [["delete", kept[0]], ["create", "/moved/go", None]])
     same([outcome(holder, each) for each in (goes_on, fails)], ["ok", "guard_failed"], "outcomes")
 
 

@@ -99,6 +99,9 @@ func TestARequestHoldsItsLockUntilTheHandlerReturnsAndReportsALoss(t *testing.T)
 		<-r.Context().Done()
 		cancelled <- true
 		<-finish
+		if r.URL.Path == "/late" {
+			io.WriteString(w, "ok")
+		}
 	})
 	url := serve(t, tidelockhttp.Lock(client, func(r *http.Request) string { return r.URL.Path }, handler, tidelock.Wait(0)))
 
@@ -111,7 +114,8 @@ func TestARequestHoldsItsLockUntilTheHandlerReturnsAndReportsALoss(t *testing.T)
 	finish <- true
 	awaitLock(t, other, "/left", false, 0)
 
-	for path, want := range map[string]string{"/silent": "503 the lock is not available: lock_lost", "/streamed": "failed"} {
+	const lost = "503 the lock is not available: lock_lost"
+	for path, want := range map[string]string{"/silent": lost, "/late": lost, "/streamed": "failed"} {
 		go func(path string) {
 			<-entered
 			other.Delete(ctx, path+"/holder")
