@@ -44,10 +44,15 @@ static void report_undo(struct plan *p, const struct undo *u, struct outcome *su
     sum->undone += undo_applies(u);
     sum->orphans += why == SKIP_ORPHAN;
     if (causes[why] == NULL) return;
-    if (why == SKIP_IN_USE || why == SKIP_NOT_EMPTY) sum->in_use++;
+    if ((why == SKIP_IN_USE || why == SKIP_NOT_EMPTY) && !u->state.has_deleted_items)
+        sum->in_use++;
     else sum->failed++;
     report_skip(p, bytes_str(u->path), causes[why],
                 why == SKIP_IN_USE || why == SKIP_PART ? state_noun(u->kind) : "");
+    if (u->state.has_deleted_items)
+        report_note(
+            p->o->command,
+            "its deleted items stay deleted: `tidelock history --recursive` shows them");
 }
 
 static void report_losses(struct plan *p, struct outcome *sum)

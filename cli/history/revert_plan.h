@@ -71,6 +71,7 @@ struct undo {
         uint64_t deletion_zxid; /* of the earliest deletion past the recipe */
         enum skip_reason skip;
         bool is_examined, is_printed;
+        bool has_deleted_items; /* a queue, which has lost them if it is skipped */
     } state;
 
     struct {

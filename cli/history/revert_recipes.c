@@ -212,6 +212,8 @@ static void decide_for_configuration(struct undo *u)
 static void decide(const struct plan *p, struct undo *u)
 {
     const struct undo *root = u->root;
+
+    u->root->state.has_deleted_items |= root->kind == STATE_QUEUE && is_deleted_by_hand(u);
     const bool came_and_went =
         root->is_chosen && !root->target.exists && !root->latest.exists;
 

@@ -192,6 +192,16 @@ def a_deleted_sequence_and_queue_return_without_what_was_used():
 
 
 @rule
+def deleted_items_that_cannot_return_fail_the_revert():
+    call("queue.add", "/app/late/jobs", value="lost")
+    root.call("create", "/app/late/setting", b"1")
+    zxid = root.call("delete_tree", "/app/late")["zxid"]
+    call("queue.add", "/app/late/jobs", value="new")
+    assert "stay deleted" in fails(5, "revert", "/app/late", str(zxid), "--recursive")
+    same(cli("get", "/app/late/setting"), "1")
+
+
+@rule
 def a_recipe_is_known_by_its_mark_and_look_alikes_are_ordinary_nodes():
     root.call("create", "/tidelock/recipes/desk", b"""return { book = function(tx, args)
       tx:claim(args.path) tx:create(args.path .. "/seats/" .. args.seat, "", { parents = true })
