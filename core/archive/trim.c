@@ -12,6 +12,8 @@
 
 /* The margin is for what the state and other programs write between two checks. */
 enum { MARGIN_SHARE = 16, MARGIN_BYTES_MIN = 16 << 20, MARGIN_BYTES_MAX = 512 << 20 };
+/* The newest files are the only copy of the writes since the last backup. */
+enum { KEPT_SHARE = 16, KEPT_SEGMENTS = 4 };
 
 struct sized_file {
     struct archived_file name;
@@ -106,11 +108,15 @@ struct archive_trimmed archive_trim(const char *folder, const struct archive_lim
     if (lacking + yield_bytes == 0 && disk.size - disk.free + new_bytes <= bytes_max)
         return done;
     archived_remove_stale_parts(folder);
-    const uint64_t over = excess(list_sized(folder, &sized) + new_bytes, bytes_max);
+    const uint64_t total = list_sized(folder, &sized);
+    const uint64_t over = excess(total + new_bytes, bytes_max);
+    const uint64_t spare = excess(
+        total, lesser(disk.size / KEPT_SHARE, KEPT_SEGMENTS * limits->segment_bytes));
+    const uint64_t useful = lacking <= spare ? lacking : 0;
     const struct sized_file *all = (const void *) sized.ptr;
 
     for (; done.files < sized.len / sizeof *all; freed += all[done.files++].bytes) {
-        if (freed >= over && freed >= lacking && freed >= yield_bytes) break;
+        if (freed >= over && freed >= useful && freed >= lesser(yield_bytes, spare)) break;
         path_of(path, folder, &all[done.files].name);
         if (unlink(path) != 0 && errno != ENOENT) break;
     }

@@ -2,7 +2,11 @@
  *
  * Each cluster's files go in the order of their slots, so that a crash leaves no gap. Among
  * clusters, the file that was written first goes first. Several servers may trim one directory at
- * once, from any thread. */
+ * once, from any thread.
+ *
+ * Other programs may be what fills the disk. For free space, the archive therefore deletes nothing
+ * unless that suffices, and keeps its newest files: as much as four log segments, or a 16th of the
+ * disk if that is less. */
 #ifndef CORE_ARCHIVE_TRIM_H
 #define CORE_ARCHIVE_TRIM_H
 
@@ -26,7 +30,7 @@ struct archive_trimmed {
     bool has_room; /* the wanted space is free, even after the new file */
 };
 
-/* Makes room for a new file of `new_bytes`, and deletes at least `yield_bytes` if it has them. */
+/* Makes room for a new file of `new_bytes`, and deletes `yield_bytes` if it can spare them. */
 struct archive_trimmed archive_trim(const char *folder, const struct archive_limits *limits,
                                     uint64_t new_bytes, uint64_t yield_bytes);
 

@@ -53,7 +53,7 @@ static void start(void)
     scratch_wipe(folder);
     disk_bytes = UINT64_C(100) << 30;
     free_bytes = disk_bytes / 4;
-    limits = (struct archive_limits){ .segment_bytes = 64 << 20 };
+    limits = (struct archive_limits){ .segment_bytes = HALF / 2 };
     add(9, 1, 200);
     add(9, 2, 100);
     add(2, 3, 300);
@@ -107,9 +107,17 @@ static void the_archive_yields_while_the_log_still_has_room(void)
     STR(slots(), "34");
     free_bytes = wanted;
     IS(archive_trim(folder, &limits, 0, 1).files, 1);
+}
+
+static void
+a_disk_that_others_have_filled_costs_no_useless_deletion_and_not_the_newest_files(void)
+{
+    start();
     free_bytes = 0;
     OK(!archive_trim(folder, &limits, 0, 0).has_room);
-    STR(slots(), "");
+    STR(slots(), "3412");
+    (void) archive_trim(folder, &limits, 0, UINT32_MAX);
+    STR(slots(), "4");
 }
 
 static void only_archive_files_and_the_leftovers_of_a_crash_are_deleted(void)
@@ -130,6 +138,7 @@ int main(void)
     TEST(at_the_limit_the_oldest_files_go_and_leave_no_gap);
     TEST(the_default_limit_is_half_of_the_disk);
     TEST(the_archive_yields_while_the_log_still_has_room);
+    TEST(a_disk_that_others_have_filled_costs_no_useless_deletion_and_not_the_newest_files);
     TEST(only_archive_files_and_the_leftovers_of_a_crash_are_deleted);
     scratch_wipe(folder);
     return tap_done();
