@@ -357,6 +357,8 @@ static bool number_with_unit(const struct config_key *k, const char *value,
                   { "bytes", "K", 1u << 10 }, { "bytes", "KiB", 1u << 10 },
                   { "bytes", "M", 1u << 20 }, { "bytes", "MiB", 1u << 20 },
                   { "bytes", "G", 1u << 30 }, { "bytes", "GiB", 1u << 30 },
+                  { "bytes", "Ki", 1u << 10 }, { "bytes", "Mi", 1u << 20 },
+                  { "bytes", "Gi", 1u << 30 },
                   { "scrub", "h", 1 },        { "scrub", "d", 24 } };
     const size_t digits = strspn(value, "0123456789");
     const char *unit = value + digits + strspn(value + digits, " ");
