@@ -8,6 +8,7 @@
 
 #include "cli/backup/writer.h"
 #include "cli/common/clock.h"
+#include "cli/common/interrupt.h"
 #include "cli/common/report.h"
 
 int backup_target_read(const struct options *o, struct replay_ask *target)
@@ -77,7 +78,13 @@ static int tolerate(const struct backup_choice *c, int status)
 static int download_archive(const struct backup_choice *c, const struct offsite_run *t)
 {
     if (c->entry.state != CATALOG_BACKUP || !offsite_is_set(&c->offsite)) return 0;
-    return tolerate(c, offsite_download_archive(&c->offsite, t, &c->entry));
+    const int status = tolerate(c, offsite_download_archive(&c->offsite, t, &c->entry));
+
+    if (status == 0 || interrupt_came() != 0) return status;
+    if (c->target.accepts_loss) return 0;
+    report_note(c->o->command, "a part of the archive could not be downloaded. To restore "
+                               "without the later writes, pass --accept-loss");
+    return status;
 }
 
 /* --- a directory --- */

@@ -4,6 +4,8 @@
  * The entries of a backup are in key order, so two backups of any size are compared in
  * one merging pass. Large data follows the nodes (core/tree/node.h), so a change that keeps its
  * length is reported last. */
+#include "cli/backup/diff.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -211,13 +213,37 @@ static int print_data(const struct options *o, struct bytes data)
     return report_print(o->command, &text);
 }
 
-/* Moves on to the cell with this key. Without one, it reports that the node is missing. */
-static int nodes_find(struct nodes *n, const struct options *o, struct bytes key)
+static int nodes_seek(struct nodes *n, struct bytes key)
 {
     int status = 0;
 
     while (status == 0 && n->key.ptr != NULL && bytes_cmp(n->key, key) < 0)
         status = nodes_next(n);
+    return status;
+}
+
+int backup_read_node(const struct options *o, const char *file, const char *path,
+                     struct buf *data)
+{
+    struct nodes *n = mem_zalloc(sizeof *n);
+    struct buf key = { 0 };
+    int status = nodes_open(n, o, file);
+
+    node_key(&key, bytes_str(path));
+    if (status == 0) status = nodes_seek(n, buf_bytes(&key));
+    if (status == 0 && bytes_equal(n->key, buf_bytes(&key)) && !node_lacks_data(&n->node))
+        buf_put_bytes_raw(data, n->node.data);
+    backup_file_close(&n->file);
+    buf_fini(&key);
+    free(n);
+    return status;
+}
+
+/* Moves on to the cell with this key. Without one, it reports that the node is missing. */
+static int nodes_find(struct nodes *n, const struct options *o, struct bytes key)
+{
+    const int status = nodes_seek(n, key);
+
     if (status != 0 || bytes_equal(n->key, key)) return status;
     return report_error(o->command, is_data_key(key) ? ERR_DAMAGED : ERR_NO_NODE,
                         o->words[1]);

@@ -61,6 +61,14 @@
     "results with the totals that are recorded in the backup. If the backup is truncated\n" \
     "or corrupt, prints the position of the damage and exits with status 1."
 
+#define BACKUP_REHEARSE_HELP                                                                \
+    "Run this command as root on a host that uploads its backups. It downloads the newest\n" \
+    "uploaded backup and its archive into $TMPDIR (default /var/tmp), restores them there,\n" \
+    "and deletes the result. It starts no server. The scheduled job does the same daily."
+
+#define BACKUP_UPLOAD_HELP                                                                  \
+    "The unit tidelock-upload.service runs this command on a host that uploads its backups."
+
 #define BACKUP_DIFF_HELP                                                                    \
     "Compares backups A and B, and prints one line for each node that differs:\n"           \
     "  - PATH  the node is only in A\n"                                                     \

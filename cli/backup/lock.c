@@ -129,6 +129,7 @@ int backup_lock_take(struct backup_lock *t, const struct options *o, bool *saved
 
 struct record {
     uint64_t mzxid, time_ms, period_s, failures, host, uploaded;
+    struct rehearsal rehearsal;
 };
 
 /* Returns a zeroed record if the node cannot be read. */
@@ -143,7 +144,9 @@ static struct record read_record(struct backup_lock *t, const char *path)
                               .period_s = last_backup_number(json, "period_s"),
                               .failures = last_backup_number(json, "failures"),
                               .host = last_backup_number(json, "host"),
-                              .uploaded = last_backup_number(json, "uploaded") };
+                              .uploaded = last_backup_number(json, "uploaded"),
+                              .rehearsal = { last_backup_number(json, "rehearsed_ms"),
+                                             last_backup_number(json, "rehearsed_with") } };
 
     buf_fini(&n.data);
     return r;
@@ -152,6 +155,11 @@ static struct record read_record(struct backup_lock *t, const char *path)
 bool backup_lock_expects_upload(struct backup_lock *t)
 {
     return t->held && read_record(t, BACKUP_LAST).uploaded != 0;
+}
+
+struct rehearsal backup_lock_rehearsal(struct backup_lock *t)
+{
+    return t->held ? read_record(t, BACKUP_LAST).rehearsal : (struct rehearsal){ 0 };
 }
 
 static int write_record(struct backup_lock *t, const char *path, const char *text)

@@ -30,4 +30,10 @@ bool backup_lock_expects_upload(struct backup_lock *t);
  * the record. If `text` is NULL, a failure is recorded instead. */
 void backup_lock_end(struct backup_lock *t, const char *text);
 
+/* The latest successful rehearsal; zeros if there is none, or a later one has failed. */
+struct rehearsal {
+    uint64_t time_ms, commands; /* UTC; a hash of the off-site commands */
+};
+struct rehearsal backup_lock_rehearsal(struct backup_lock *t);
+
 #endif

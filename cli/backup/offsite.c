@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -21,6 +22,8 @@
 /* Has a line with the path of each file whose upload began and did not succeed. The other site may
  * have a truncated copy, which a listing does not reveal. */
 #define UPLOADING "uploading.part"
+/* Locked from a listing until the archive is uploaded, so that no two processes write one file. */
+#define UPLOAD_LOCK "upload-lock.part"
 
 enum {
     TEXT_BYTES_MAX = 256 << 20,
@@ -65,11 +68,9 @@ static void take_setting(struct offsite *s, const struct setting *line)
     const struct {
         const char *key;
         char *value;
-    } known[] = { { "cluster", s->cluster },
-                  { "backups", s->backups },
-                  { "archive", s->archive },
-                  { "download", s->download },
-                  { "list", s->list } };
+    } known[] = { { "cluster", s->cluster },   { "backups", s->backups },
+                  { "archive", s->archive },   { "upload", s->upload },
+                  { "download", s->download }, { "list", s->list } };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
         if (strcmp(known[i].key, line->key) == 0)
@@ -90,6 +91,7 @@ void offsite_init(struct offsite *s, const char *folder)
             take_setting(s, &line);
     }
     buf_fini(&text);
+    if (folder == NULL) return;
     if (stat(s->backups, &own) != 0 || stat(folder, &given) != 0 ||
         own.st_dev != given.st_dev || own.st_ino != given.st_ino)
         *s = (struct offsite){ 0 };
@@ -329,15 +331,38 @@ static int upload_archive(const struct offsite *s, const struct offsite_run *t,
     return status;
 }
 
+/* Returns a descriptor to close. Some network file systems have no locks. */
+static int lock_uploads(const struct offsite *s)
+{
+    const int fd =
+        open(path_of(s->backups, UPLOAD_LOCK).text, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+    (void) flock(fd, LOCK_EX);
+    return fd;
+}
+
 int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *command,
                    const char *name)
 {
     int status = upload_file(s, t, command, path_of(s->backups, name).text);
+    const int lock = lock_uploads(s);
 
     if (status == 0) status = offsite_list(s, t);
     if (status == 0) status = expect_listed(s, t->o, name);
     if (status == 0 && s->archive[0] != '\0') status = upload_archive(s, t, command);
-    return status == 0 ? repeat_uploads(s, t, command) : status;
+    if (status == 0) status = repeat_uploads(s, t, command);
+    if (lock >= 0) close(lock);
+    return status;
+}
+
+int offsite_upload_archive(struct offsite *s, const struct offsite_run *t)
+{
+    const int lock = lock_uploads(s);
+    int status = offsite_list(s, t);
+
+    if (status == 0 && offsite_count(s) > 0) status = upload_archive(s, t, s->upload);
+    if (lock >= 0) close(lock);
+    return status;
 }
 
 /* --- downloads --- */
@@ -354,7 +379,8 @@ static int download(const struct offsite *s, const struct offsite_run *t,
     int status = offsite_run_to_file(t, "download", s->download, path, fd);
 
     if (status == 0 &&
-        (stat(folder, &owner) != 0 || fchown(fd, owner.st_uid, owner.st_gid) != 0 ||
+        (stat(folder, &owner) != 0 ||
+         (owner.st_uid != geteuid() && fchown(fd, owner.st_uid, owner.st_gid) != 0) ||
          fsync(fd) != 0 || rename(part.text, path) != 0))
         status = backup_report_error(t->o, path, "write it");
     close(fd);
@@ -381,17 +407,18 @@ int offsite_download_backup(const struct offsite *s, const struct offsite_run *t
     return CLI_FAILED;
 }
 
-/* Later slots count whichever cluster ID they have, because a successor's revocations do. The last
- * file of the backup's own cluster shows a restore that the archive ends there, and is not missing. */
-int offsite_download_archive(const struct offsite *s, const struct offsite_run *t,
-                             const struct catalog_entry *backup)
+/* Lists the files that this host lacks. Later slots count whichever cluster ID they have, because a
+ * successor's revocations do. The last file of the backup's own cluster shows a restore that the
+ * archive ends there, and is not missing. */
+static int list_lacking(const struct offsite *s, const struct options *o,
+                        const struct catalog_entry *backup, struct buf *lacking)
 {
-    if (s->archive[0] == '\0') return 0;
     struct buf local = { 0 };
-    int status = list_local(s, t->o, &local);
+    const int status = list_local(s, o, &local);
     struct buf here = ranges_of(&local);
     const struct archived_file *last_own = NULL;
 
+    buf_clear(lacking);
     EACH_FILE(f, &s->archived)
     {
         if (f->founding == backup->founding) last_own = f;
@@ -400,9 +427,27 @@ int offsite_download_archive(const struct offsite *s, const struct offsite_run *
     {
         if (status == 0 && (f->last >= backup->slot || f == last_own) &&
             !is_covered(&here, f))
-            status = download(s, t, s->archive, archived_path(s, f).text);
+            buf_put(lacking, f, sizeof *f);
     }
     buf_fini(&local);
     buf_fini(&here);
+    return status;
+}
+
+int offsite_download_archive(const struct offsite *s, const struct offsite_run *t,
+                             const struct catalog_entry *backup)
+{
+    if (s->archive[0] == '\0') return 0;
+    struct buf lacking = { 0 };
+    int status = list_lacking(s, t->o, backup, &lacking);
+
+    EACH_FILE(f, &lacking)
+    {
+        if (interrupt_came() == 0)
+            (void) download(s, t, s->archive, archived_path(s, f).text);
+    }
+    if (status == 0) status = list_lacking(s, t->o, backup, &lacking);
+    if (lacking.len > 0) status = CLI_FAILED;
+    buf_fini(&lacking);
     return status;
 }

@@ -24,13 +24,13 @@ struct offsite_backup {
 struct offsite {
     /* From HOST_BACKUP_CONFIG; "" if absent. */
     char cluster[OFFSITE_VALUE_MAX], backups[OFFSITE_VALUE_MAX], archive[OFFSITE_VALUE_MAX];
-    char download[OFFSITE_VALUE_MAX], list[OFFSITE_VALUE_MAX];
+    char upload[OFFSITE_VALUE_MAX], download[OFFSITE_VALUE_MAX], list[OFFSITE_VALUE_MAX];
     /* From offsite_list(): */
     struct buf found;    /* struct offsite_backup, newest first */
     struct buf archived; /* struct archived_file, sorted */
 };
 
-/* Reads the settings of this host. If `folder` is not its backup directory, all stay empty. */
+/* Reads the settings of this host. If `folder` is neither NULL nor its backup directory, all stay empty. */
 void offsite_init(struct offsite *s, const char *folder);
 void offsite_fini(struct offsite *s);
 
@@ -56,10 +56,14 @@ int offsite_list(struct offsite *s, const struct offsite_run *t);
 int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *command,
                    const char *name);
 
+/* Uploads only those archive files. */
+int offsite_upload_archive(struct offsite *s, const struct offsite_run *t);
+
 /* After offsite_list(). They skip what this host already has. */
 int offsite_download_backup(const struct offsite *s, const struct offsite_run *t,
                             const char *name);
-/* Downloads what a restore of this backup reads: the archive from its slot on. */
+/* Downloads what a restore of this backup reads: the archive from its slot on. It continues after a
+ * failure, which counts only if no other file has the same slots. */
 int offsite_download_archive(const struct offsite *s, const struct offsite_run *t,
                              const struct catalog_entry *backup);
 

@@ -12,11 +12,17 @@
 #include "cli/backup/lock.h"
 #include "cli/backup/offsite.h"
 #include "cli/backup/prune.h"
+#include "cli/backup/rehearse.h"
 #include "cli/backup/save.h"
+#include "cli/common/clock.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/hash.h"
 
-enum { PATH_ROOM = 4096 };
+enum {
+    PATH_ROOM = 4096,
+    REHEARSE_EVERY_MS = 23 * 3600 * 1000 /* a daily job may be early */
+};
 
 struct scheduled {
     const struct options *o;
@@ -92,6 +98,27 @@ static int save_named(struct scheduled *s)
     return status;
 }
 
+/* Runs daily, after a failure, and when a command has changed. The backup counts even if this fails. */
+static void rehearse_if_due(struct scheduled *s, struct offsite *offsite,
+                            const struct offsite_run *t, const char *command)
+{
+    const uint64_t now_ms = clock_utc_ms();
+    const uint32_t commands = (uint32_t) hash_bytes(
+        bytes_str(command), hash_bytes(bytes_str(offsite->download), 0));
+    struct rehearsal last = backup_lock_rehearsal(&s->lock);
+    const size_t len = strlen(s->note);
+
+    if (last.commands != commands || now_ms - last.time_ms >= REHEARSE_EVERY_MS)
+        last =
+            (struct rehearsal){ backup_rehearse(offsite, t) == 0 ? now_ms : 0, commands };
+    if (last.time_ms == 0)
+        report_note(s->o->command, "warning: the off-site copy could not be restored");
+    snprintf(s->note + len, PATH_ROOM - len,
+             ",\"rehearsed_ms\":%" PRIu64 ",\"rehearsed_with\":%" PRIu64
+             ",\"rehearsal_failed\":%d",
+             last.time_ms, last.commands, last.time_ms == 0);
+}
+
 static int upload(struct scheduled *s, const char *command)
 {
     const struct offsite_run t =
@@ -103,6 +130,7 @@ static int upload(struct scheduled *s, const char *command)
                            ? offsite_upload(&offsite, &t, command, s->name)
                            : offsite_run_upload(&t, command, s->path);
 
+    if (status == 0 && offsite_is_set(&offsite)) rehearse_if_due(s, &offsite, &t, command);
     offsite_fini(&offsite);
     return status;
 }

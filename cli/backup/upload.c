@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,12 +18,16 @@ enum { POLL_MS = 10, EXIT_CANNOT_RUN = 127 };
 
 /* Without pipefail, `encrypt | upload` would succeed with an empty upload. Some versions of
  * dash lack that option, so bash is preferred. */
-static _Noreturn void run_shell(const char *command, const char *path, int input,
-                                int output)
+static _Noreturn void run_shell(const struct passwd *account, const char *command,
+                                const char *path, int input, int output)
 {
     struct buf script = { 0 };
 
-    setpgid(0, 0);
+    setsid();
+    if (account != NULL &&
+        (setenv("HOME", account->pw_dir, 1) != 0 || setgroups(0, NULL) != 0 ||
+         setgid(account->pw_gid) != 0 || setuid(account->pw_uid) != 0))
+        _exit(EXIT_CANNOT_RUN);
     signal(SIGPIPE, SIG_DFL);
     setenv("TIDELOCK_BACKUP", path, 1);
     setenv("TIDELOCK_BACKUP_NAME", strrchr(path, '/') + 1, 1);
@@ -44,6 +49,7 @@ static bool await(pid_t pid, uint64_t until_ms, struct remote *lock, int *result
     while (waitpid(pid, result, WNOHANG) == 0) {
         (void) interrupt_poll(&fd, 0, POLL_MS);
         if (interrupt_came() != 0 || clock_now_ms() >= until_ms) {
+            kill(pid, SIGKILL); /* it may not have its own process group yet */
             kill(-pid, SIGKILL);
             while (waitpid(pid, result, 0) < 0 && errno == EINTR) continue;
             return false;
@@ -85,12 +91,11 @@ static int run(const struct offsite_run *t, const char *kind, const char *comman
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, the exit status is lost */
     const pid_t pid = fork();
 
-    if (pid == 0) run_shell(command, path, input, output);
+    if (pid == 0) run_shell(t->account, command, path, input, output);
     const int status = pid < 0 ? backup_report_error(t->o, path, "start the command") : 0;
 
     close(input);
     if (status != 0) return status;
-    setpgid(pid, pid);
     const bool finished = await(pid, t->until_ms, t->lock, &result);
 
     return finished && result == 0 ? 0 : report_failure(t->o, kind, path, finished, result);
@@ -99,7 +104,7 @@ static int run(const struct offsite_run *t, const char *kind, const char *comman
 struct offsite_run offsite_run_begin(const struct options *o, struct remote *lock)
 {
     return (struct offsite_run){
-        o, lock, clock_now_ms() + options_number(o, FLAG_BACKUP_EVERY, INT64_MAX)
+        o, lock, clock_now_ms() + options_number(o, FLAG_BACKUP_EVERY, INT64_MAX), NULL
     };
 }
 

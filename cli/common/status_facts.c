@@ -33,6 +33,9 @@ void status_facts_read(const msgpack_object *status, struct server_facts *s)
         .background_skipped = (uint32_t) field_uint(status, "background_skipped"),
         .background_suspended = field_is_true(status, "background_suspended"),
         .boot_faults = (uint32_t) field_uint(status, "boot_faults"),
+        .disk_low = field_is_true(status, "disk_low"),
+        .bundle_outdated = field_is_true(status, "bundle_outdated"),
+        .rehearsal_failed = field_is_true(status, "rehearsal_failed"),
     };
     for (struct items each = field_items(status, "failing_timers"); items_next(&each);)
         server_facts_name_timer(s, field_bytes(each.item, "function"),

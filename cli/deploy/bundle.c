@@ -182,8 +182,10 @@ static int check_backup_settings(const struct options *o, const struct host_bund
             "backup-every must divide an hour or a day, like 15m or 6h, not '%s'",
             b->every);
     }
-    if (strlen(b->download) >= OFFSITE_VALUE_MAX || strlen(b->list) >= OFFSITE_VALUE_MAX)
-        return report_usage(o->command, "`download` or `list` is too long: use a script");
+    if (strlen(b->upload) >= OFFSITE_VALUE_MAX ||
+        strlen(b->download) >= OFFSITE_VALUE_MAX || strlen(b->list) >= OFFSITE_VALUE_MAX)
+        return report_usage(o->command,
+                            "`upload`, `download` or `list` is too long: use a script");
     if (strcmp(b->upload, UPLOAD_OFF) == 0 ||
         ((b->upload[0] == '\0') == (b->download[0] == '\0') &&
          (b->upload[0] == '\0') == (b->list[0] == '\0')))

@@ -12,6 +12,7 @@
  *     administrator  the hash of the first administrator's key (first_admin.h)
  *     replaces       the peer addresses of the members to remove once this server votes
  *     retired-cas    the fingerprints of the CAs that this bundle's CA replaces (host_ca.h)
+ *     revision, revisions   of this host, and of all hosts (core/health/revisions.h)
  *     rebuild        restore, recover or join, with the keys rebuild-* (host_data.h)
  *     erase          yes: the host was removed, and the bundle has no certificate */
 #ifndef CLI_DEPLOY_BUNDLE_H
@@ -42,6 +43,8 @@ enum { HOST_BUNDLE_VALUE_MAX = 8192 };
     X(administrator, "administrator", false)                                               \
     X(replaces, "replaces", false)                                                         \
     X(retired_cas, "retired-cas", false)                                                   \
+    X(revision, "revision", false)                                                         \
+    X(revisions, "revisions", false)                                                       \
     X(erase, "erase", false)                                                               \
     X(rebuild, "rebuild", false)                                                           \
     X(rebuild_id, "rebuild-id", false)                                                     \

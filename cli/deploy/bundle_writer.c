@@ -1,17 +1,20 @@
 #include "cli/deploy/bundle_writer.h"
 
 #include <dirent.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cli/auth/cert.h"
 #include "cli/auth/text_file.h"
+#include "cli/common/clock.h"
 #include "cli/common/report.h"
 #include "cli/deploy/bundle.h"
 #include "cli/deploy/pem_summary.h"
 #include "cli/deploy/settings.h"
 #include "core/base/errors.h"
 #include "core/base/text.h"
+#include "core/health/revisions.h"
 #include "core/tls/base64.h"
 #include "core/tls/cert_generate.h"
 #include "core/tls/names.h"
@@ -279,10 +282,6 @@ static int put_bundle(struct buf *text, const struct deploy_dir *d, const char *
     struct pem_summary ca, retired;
     int status = read_ca(d, &ca);
 
-    buf_put_text(
-        text,
-        "# Tidelock bundle. Keep it secret: it gives full access to the cluster.\n"
-        "# `tidelock deploy` overwrites it. Change cluster.conf or HOST.conf instead.\n");
     if (status == CLI_OK) status = put_settings(text, d, host, false);
     if (status == CLI_OK) status = check_required(d, host, buf_bytes(text));
     if (extras != NULL) {
@@ -297,19 +296,79 @@ static int put_bundle(struct buf *text, const struct deploy_dir *d, const char *
     return status == CLI_OK ? check_bundle(d, host, buf_bytes(text)) : status;
 }
 
+/* Omits what matters only until the server is a member, so adding a host outdates no other. */
+static void put_description(struct buf *text, struct bytes bundle)
+{
+    struct pem_part part;
+
+    for (struct settings each = settings_of(bundle); settings_next(&each);) {
+        if (!word_is_among(each.at.key,
+                           MEMBERSHIP_KEYS " administrator replaces revision revisions") &&
+            strncmp(each.at.key, "rebuild", strlen("rebuild")) != 0)
+            buf_printf(text, "%.*s\n", PRINTED(each.line));
+    }
+    for (struct pem_reader r = { .rest = bundle }; pem_next(&r, &part);) {
+        if (part.label.ptr != NULL) buf_put_bytes_raw(text, part.source);
+    }
+}
+
+/* Revisions follow the clock, so that they also rise if the earlier bundles were deleted. */
+static uint64_t revision_for(const struct deploy_dir *d, const char *host,
+                             struct bytes bundle)
+{
+    struct buf old = { 0 }, before = { 0 }, after = { 0 };
+
+    (void) file_read_if_exists(d->o, path_of(d->path, host, ".bundle").text, &old);
+    put_description(&before, buf_bytes(&old));
+    put_description(&after, bundle);
+    const struct bytes all = settings_find(buf_bytes(&old), "revisions");
+    const uint64_t next = revisions_newest(all, BYTES_LIT("")) + 1, now_ms = clock_utc_ms();
+    uint64_t revision = revisions_newest(all, bytes_str(host));
+
+    if (revision == 0 || !bytes_equal(buf_bytes(&before), buf_bytes(&after)))
+        revision = next > now_ms ? next : now_ms;
+    tls_wipe(&old);
+    tls_wipe(&before);
+    tls_wipe(&after);
+    return revision;
+}
+
+static int store_bundle(const struct deploy_dir *d, const char *host,
+                        struct bytes revisions, struct bytes bundle)
+{
+    struct buf text = { 0 };
+
+    buf_printf(
+        &text,
+        "# Tidelock bundle. Keep it secret: it gives full access to the cluster.\n"
+        "# `tidelock deploy` overwrites it. Change cluster.conf or HOST.conf instead.\n"
+        "revision = %s=%" PRIu64 "\nrevisions = %.*s\n",
+        host, revisions_newest(revisions, bytes_str(host)), PRINTED(revisions));
+    buf_put_bytes_raw(&text, bundle);
+    const int status =
+        file_store(d->o, path_of(d->path, host, ".bundle").text, buf_bytes(&text));
+
+    tls_wipe(&text);
+    return status;
+}
+
 int bundle_write_all(const struct deploy_dir *d, const struct bundle_extras *extras)
 {
-    struct buf texts[DIRECTORY_HOSTS_MAX] = { 0 };
+    struct buf texts[DIRECTORY_HOSTS_MAX] = { 0 }, revisions = { 0 };
     int status = CLI_OK;
 
-    for (size_t i = 0; i < d->count && status == CLI_OK; i++)
+    for (size_t i = 0; i < d->count && status == CLI_OK; i++) {
         status = put_bundle(&texts[i], d, d->hosts[i], extras);
+        buf_printf(&revisions, "%s%s=%" PRIu64, i > 0 ? " " : "", d->hosts[i],
+                   revision_for(d, d->hosts[i], buf_bytes(&texts[i])));
+    }
     for (size_t i = 0; i < d->count; i++) {
         if (status == CLI_OK)
-            status = file_store(d->o, path_of(d->path, d->hosts[i], ".bundle").text,
-                                buf_bytes(&texts[i]));
+            status =
+                store_bundle(d, d->hosts[i], buf_bytes(&revisions), buf_bytes(&texts[i]));
         tls_wipe(&texts[i]);
     }
+    buf_fini(&revisions);
     return status;
 }
 

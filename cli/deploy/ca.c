@@ -54,7 +54,7 @@ static int trust(const struct deploy_dir *d, const char *from, const char *to)
     return status;
 }
 
-static int find_replacement(const struct deploy_dir *d, bool *is_under_way)
+int ca_find_replacement(const struct deploy_dir *d, bool *is_under_way)
 {
     struct buf access = { 0 }, retired = { 0 };
     int status =
@@ -128,15 +128,19 @@ int ca_replace(const struct deploy_dir *d)
 {
     const bool has_next = file_exists(path_of(d->path, NEXT_KEY, "").text);
     bool is_under_way = false;
-    int status = find_replacement(d, &is_under_way);
+    int status = ca_find_replacement(d, &is_under_way);
 
     if (status != CLI_OK) return status;
     if (is_under_way && !has_next) {
-        report_note(d->o->command,
-                    "no further CA was created, because %s/" DEPLOY_ACCESS_FILE
-                    " still trusts the previous one",
-                    d->path);
-        return publish_certificate(d);
+        report_note(
+            d->o->command,
+            "no further CA was created, because %s/" DEPLOY_ACCESS_FILE
+            " still trusts the previous one. Finish that replacement, whose last step is "
+            "`tidelock cert trust --only %s/ca.pem %s/" DEPLOY_ACCESS_FILE "`. If a key "
+            "has leaked since it began, then run this command again",
+            d->path, d->path, d->path);
+        status = publish_certificate(d);
+        return status == CLI_OK ? CLI_CONFLICT : status;
     }
     if (!has_next) status = create_next(d);
     /* It is the access file that shows the CAs in use, and the old key may be lost. */

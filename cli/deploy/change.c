@@ -1,5 +1,5 @@
 /* change.c -- the `tidelock deploy` commands that change a cluster's directory, and then write its
- * bundles anew. Only `remove`, and adding a host that was removed, contact the cluster. */
+ * bundles anew. Only those that drop a host, or add one that was removed, contact the cluster. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +8,9 @@
 #include "cli/commands.h"
 #include "cli/common/clock.h"
 #include "cli/common/credentials.h"
+#include "cli/common/probe.h"
 #include "cli/common/report.h"
+#include "cli/deploy/apply.h"
 #include "cli/deploy/bundle.h"
 #include "cli/deploy/bundle_writer.h"
 #include "cli/deploy/ca.h"
@@ -19,6 +21,8 @@
 
 /* After the initial hosts have changed, a host without data must never create a cluster. */
 #define FOUNDING_KEYS "id members bootstrap administrator"
+
+enum { PROBE_MS = 2000 };
 
 static struct deploy_dir dir;
 
@@ -106,6 +110,20 @@ int command_deploy_update(const struct options *o)
     return status == CLI_OK ? print_all(o, NULL, NULL) : status;
 }
 
+/* A restore or a recovery goes first. The bundles then lose that request, and get any later edits. */
+int command_deploy_apply(const struct options *o)
+{
+    int status = open_directory(o);
+    const bool rebuilds = status == CLI_OK && apply_has_rebuild(&dir);
+
+    if (rebuilds) status = apply_bundles(&dir);
+    if (status == CLI_OK && (!rebuilds || o->words_count == 1)) {
+        status = write_bundles();
+        if (status == CLI_OK) status = apply_bundles(&dir);
+    }
+    return status == CLI_OK ? apply_print(&dir) : status;
+}
+
 int command_deploy_ca(const struct options *o)
 {
     int status = open_directory(o);
@@ -167,7 +185,7 @@ static int print_new(const struct options *o, const char *given, const char *adv
 {
     const char *host = directory_find(&dir, given);
 
-    return steps_print(o, (struct steps){ &host, 1, true, advice });
+    return steps_print(o, (struct steps){ &host, 1, false, advice });
 }
 
 int command_deploy_add(const struct options *o)
@@ -178,7 +196,9 @@ int command_deploy_add(const struct options *o)
     if (status == CLI_OK) status = add_host(o, o->words[1], &settings);
     if (status == CLI_OK) status = write_bundles();
     buf_fini(&settings);
-    return status == CLI_OK ? print_new(o, o->words[1], NULL) : status;
+    return status == CLI_OK
+               ? print_new(o, o->words[1], "Add the host to your monitoring.\n")
+               : status;
 }
 
 static int remove_host(const char *given)
@@ -311,6 +331,26 @@ static bool is_listed(const struct options *o, const char *host)
     return false;
 }
 
+/* The bundle of a host that is dropped erases it. */
+static int expect_no_leader(const struct options *o, const char *host)
+{
+    char address[SERVER_TEXT_MAX];
+    struct server server;
+    struct probe p;
+
+    (void) as_administrator(o); /* for its credentials */
+    directory_client_of(&dir, host, address);
+    if (!server_parse(bytes_str(address), &server) ||
+        probe_ask(&p, &server, PROBE_MS) != 0 || p.leader == 0)
+        return CLI_OK;
+    report_note(
+        o->command,
+        "the cluster is running on %s; nothing was changed. To test the backups, run "
+        "`tidelock backup rehearse` on a host. To replace the cluster, first stop it",
+        host);
+    return CLI_CONFLICT;
+}
+
 /* Makes the command's words the list of hosts. */
 static int set_hosts(const struct options *o)
 {
@@ -318,6 +358,9 @@ static int set_hosts(const struct options *o)
 
     for (size_t i = 1; i < o->words_count && status == CLI_OK; i++)
         status = host_list_check(o, i);
+    for (size_t i = 0; i < dir.count && status == CLI_OK; i++) {
+        if (!is_listed(o, dir.hosts[i])) status = expect_no_leader(o, dir.hosts[i]);
+    }
     for (size_t i = 1; i < o->words_count && status == CLI_OK; i++)
         status = directory_add(&dir, o->words[i], BYTES_LIT(""));
     for (size_t i = dir.count; i-- > 0 && status == CLI_OK;) {

@@ -251,8 +251,9 @@ static void put_edits(struct buf *own, const char *host, struct bytes bundle,
     host_put_defaults(&usual, host);
     buf_put_text(&usual, "admin-ui = all\n");
     for (struct settings each = settings_of(bundle); settings_next(&each);) {
-        if (!word_is_among(each.at.key,
-                           "join cluster tls access shared file retired-cas") &&
+        if (!word_is_among(
+                each.at.key,
+                "join cluster tls access shared file retired-cas revision revisions") &&
             strncmp(each.at.key, "rebuild", strlen("rebuild")) != 0 &&
             !settings_contain(common, &each.at) &&
             !settings_contain(buf_bytes(&usual), &each.at))

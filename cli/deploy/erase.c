@@ -87,10 +87,10 @@ static void erase_directories(const struct host *h)
 
 static int disable_units(const struct host *h)
 {
-    if (h->has_systemd &&
-        (PROGRAM_RUN("systemctl", "disable", "--now", "--quiet", "tidelockd.service",
-                     "tidelock-backup.timer") != 0 ||
-         PROGRAM_RUN("systemctl", "stop", "tidelock-backup.service") != 0)) {
+    if (h->has_systemd && (PROGRAM_RUN("systemctl", "disable", "--now", "--quiet",
+                                       "tidelockd.service", "tidelock-backup.timer") != 0 ||
+                           PROGRAM_RUN("systemctl", "stop", "tidelock-backup.service",
+                                       "tidelock-upload.service") != 0)) {
         report_note(h->o.command, "systemctl could not disable the units");
         return CLI_FAILED;
     }

@@ -35,13 +35,15 @@
 
 #define DEPLOY_CA_HELP                                                                      \
     "Creates a new CA and new certificates. First make all clients trust DIR/ca.pem, and then\n"\
-    "install all bundles at the same time. Repeating the command creates no further CA\n"   \
-    "until DIR/admin.access no longer trusts the old one."
+    "install all bundles at the same time. The command exits with status 5 while\n"   \
+    "DIR/admin.access still trusts the CA from before the previous replacement."
 
 #define DEPLOY_RESTORE_HELP                                                                 \
     "The first host restores the newest backup and the archive, from its own directories or\n"\
     "from off site. The other hosts join it. HOST arguments replace the list of hosts.\n"   \
-    "Data that a host still has is moved aside, unless its cluster is running.\n"           \
+    "Data that a host still has is moved aside, unless its cluster is running. The cluster\n"\
+    "serves once all former hosts have returned without newer writes, or with --accept-loss,\n"\
+    "--to-time or --to-zxid. The bundles restore only once.\n"                              \
     "\n"                                                                                    \
     "--force lets the server start although it cannot check that the old hosts are down."
 
@@ -49,6 +51,12 @@
     "Use this command only if a majority of the voters is permanently lost. Writes that\n"  \
     "only the lost servers stored are lost. SURVIVOR becomes a cluster of its own, and the\n"\
     "other hosts move their data aside and join it. HOST arguments replace those hosts."
+
+#define DEPLOY_APPLY_HELP                                                                   \
+    "Updates the bundles, and runs `deploy install` on each host with `ssh root@HOST`. It\n" \
+    "chooses the order, and stops at the first failure. HOST arguments select hosts and their\n"\
+    "order; a removed host is erased only if you name it. If this program is in an unpacked\n"\
+    "release, the hosts also get that release. The flags are passed to `deploy install`."
 
 #define DEPLOY_INSTALL_HELP                                                                 \
     "Run this command as root on the bundle's host; - reads the bundle from standard input.\n"\
@@ -58,7 +66,8 @@
     "\n"                                                                                    \
     "The command is safe to interrupt and to repeat. It exits with status 5 rather than\n"  \
     "discard settings that were edited on the host or writes that a rebuilt cluster lacks,\n"\
-    "use another cluster's data, or create an empty cluster beside that cluster's backups.\n"\
+    "install an outdated bundle, use another cluster's data, or create an empty cluster\n"  \
+    "beside that cluster's backups.\n"\
     "It waits for the server and the other hosts for ten minutes, or for --timeout."
 
 /* clang-format on */

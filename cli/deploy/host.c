@@ -5,10 +5,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/common/ask.h"
 #include "cli/common/clock.h"
+#include "cli/common/fields.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/program.h"
 #include "cli/common/report.h"
+#include "cli/deploy/nodes.h"
 #include "core/base/text.h"
 
 enum { PROBE_MS = 3000 };
@@ -35,6 +38,57 @@ bool host_probe_other(struct bytes address, const char *pem, struct probe *p)
     return responds;
 }
 
+bool host_next_address(struct bytes *addresses, char out[SERVER_TEXT_MAX])
+{
+    struct server server;
+
+    while (addresses->len > 0) {
+        struct bytes address = bytes_cut(addresses, ',');
+        const bool is_peer = memchr(address.ptr, '=', address.len) != NULL;
+
+        if (is_peer) (void) bytes_cut(&address, '=');
+        if (!server_parse(text_trim(address), &server)) continue;
+        if (is_peer) strcpy(server.port, SERVER_PORT_DEFAULT);
+        server_text(&server, out);
+        return true;
+    }
+    return false;
+}
+
+/* A new host has no HOST_PEM yet, so the bundle's certificate is used. */
+void host_peek_others(const struct host *h, const char *path, struct buf *data)
+{
+    static const char pem[] = HOST_PEM ".peek";
+    const struct host_bundle *b = &h->bundle;
+    char address[SERVER_TEXT_MAX];
+    struct options other = h->o;
+    struct probe p;
+
+    if (file_store(&h->o, pem, buf_bytes(&b->pem)) != CLI_OK) return;
+    other.servers = address;
+    for (struct bytes rest = bytes_str(b->join[0] != '\0' ? b->join : b->members);
+         host_next_address(&rest, address);) {
+        if (!host_probe_other(bytes_str(address), pem, &p)) continue;
+        setenv("TIDELOCK_TLS", pem, 1);
+        if (nodes_peek(&other, path, data)) buf_put_u8(data, ' ');
+    }
+    setenv("TIDELOCK_TLS", HOST_PEM, 1);
+    (void) unlink(pem);
+}
+
+static void on_status(void *peers, const msgpack_object *result)
+{
+    buf_put_bytes_raw(peers, field_bytes(result, "awaited"));
+}
+
+void host_put_awaited(const char *address, struct buf *peers)
+{
+    struct server server;
+
+    if (server_parse(bytes_str(address), &server))
+        (void) ask_one_server(&server, METHOD_STATUS, PROBE_MS, on_status, peers);
+}
+
 bool host_has_data(const struct host *h)
 {
     return file_exists(path_of(h->bundle.data, "identity", "").text);
@@ -51,25 +105,10 @@ bool host_may_wait(const struct host *h)
     return interrupt_came() == 0 && clock_now_ms() < h->until_ms;
 }
 
-/* Prefers the server beside this program, because sudo may leave it out of PATH. */
-static void find_server(char path[PATH_MAX])
-{
-    const ssize_t len = readlink("/proc/self/exe", path, PATH_MAX - sizeof "tidelockd" - 1);
-
-    path[len > 0 ? len : 0] = '\0';
-    char *slash = strrchr(path, '/');
-
-    if (slash != NULL) strcpy(slash + 1, "tidelockd");
-    if (slash == NULL || access(path, X_OK) != 0) strcpy(path, "tidelockd");
-}
-
 int host_run_server(const struct host *h, const char **words)
 {
-    static char server[PATH_MAX];
-
-    find_server(server);
-    words[0] = server;
-    setenv(HOST_INSTALLING, "1", 1);
+    words[0] = program_of_server();
+    setenv(HOST_INSTALLING, h->bundle.rebuild_id, 1);
     const int result = program_run(words);
 
     if (result != PROGRAM_MISSING) return result;

@@ -25,6 +25,12 @@ struct host {
 bool host_probe(const struct host *h, struct probe *p);
 /* Asks another server, with the certificate and the CAs in the file `pem`. */
 bool host_probe_other(struct bytes address, const char *pem, struct probe *p);
+/* Takes the next client address off the value of `join` or `members`. False at the end. */
+bool host_next_address(struct bytes *addresses, char out[SERVER_TEXT_MAX]);
+/* Appends the node's data, and a space, from each other host that responds. It needs no leader. */
+void host_peek_others(const struct host *h, const char *path, struct buf *data);
+/* Appends the peer addresses that the restored server at `address` waits for (rival_check.h). */
+void host_put_awaited(const char *address, struct buf *peers);
 bool host_has_data(const struct host *h);
 bool host_is_forced(const struct host *h);
 /* Sleeps briefly. False if the time is up, or the command was interrupted. */

@@ -54,6 +54,7 @@ void host_put_backup_config(struct buf *text, const struct host_bundle *b)
     put_setting(text, "backups", b->backups);
     put_setting(text, "archive", b->archive);
     if (!host_bundle_uploads(b)) return;
+    put_setting(text, "upload", b->upload);
     put_setting(text, "download", b->download);
     put_setting(text, "list", b->list);
 }

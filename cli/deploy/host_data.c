@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/auth/text_file.h"
 #include "cli/backup/choice.h"
 #include "cli/common/report.h"
 #include "cli/deploy/rebuild_point.h"
@@ -15,7 +14,6 @@
 #include "core/base/os_file.h"
 #include "core/base/text.h"
 
-#define RECORD         HOST_ETC "/rebuilt"
 #define RESTORE_CONFIG HOST_ETC "/restore.conf"
 /* In the data directory. A restore fills it before the old data is moved. */
 #define RESTORING "restoring"
@@ -24,24 +22,29 @@ enum { WORDS_MAX = 24 };
 
 /* --- the other hosts --- */
 
-/* `addresses` is the value of `join` or `members`. Appends why each host is of no use to `why`. */
+static bool awaits_hosts(const char *address)
+{
+    struct buf peers = { 0 };
+
+    host_put_awaited(address, &peers);
+    const bool awaits = peers.len > 0;
+
+    buf_fini(&peers);
+    return awaits;
+}
+
+/* `addresses` is the value of `join` or `members`. Appends why each host is of no use to `why`. A host
+ * that is about to join passes `why`, and can also use a restored server that waits for it. */
 static bool find_cluster(const char *addresses, struct buf *why)
 {
     char text[SERVER_TEXT_MAX];
-    struct server server;
     struct probe p;
 
-    for (struct bytes rest = bytes_str(addresses); rest.len > 0;) {
-        struct bytes address = bytes_cut(&rest, ',');
-        const bool is_peer = memchr(address.ptr, '=', address.len) != NULL;
+    if (why != NULL) buf_clear(why);
+    for (struct bytes rest = bytes_str(addresses); host_next_address(&rest, text);) {
+        const bool responds = host_probe_other(bytes_str(text), HOST_PEM, &p);
 
-        if (is_peer) (void) bytes_cut(&address, '=');
-        if (!server_parse(text_trim(address), &server)) continue;
-        if (is_peer) strcpy(server.port, SERVER_PORT_DEFAULT);
-        const bool responds =
-            host_probe_other(bytes_str(server_text(&server, text)), HOST_PEM, &p);
-
-        if (responds && p.leader != 0) return true;
+        if (responds && (p.leader != 0 || (why != NULL && awaits_hosts(text)))) return true;
         if (why != NULL)
             buf_printf(why, "%s%s: %s", why->len > 0 ? "; " : "", text,
                        responds ? "no leader" : p.why);
@@ -56,7 +59,7 @@ static int expect_cluster(const struct host *h, const char *addresses, bool wait
 
     if (!found && waits)
         report_note(h->o.command, "waiting for %s to rebuild the cluster", addresses);
-    while (!found && waits && host_may_wait(h)) found = find_cluster(addresses, NULL);
+    while (!found && waits && host_may_wait(h)) found = find_cluster(addresses, &why);
     if (!found) {
         report_note(
             h->o.command,
@@ -72,9 +75,26 @@ static int expect_cluster(const struct host *h, const char *addresses, bool wait
 
 /* --- a new cluster --- */
 
+/* Common tools fail to list a location until it has a file. The job's account creates it if it can,
+ * because the location may be a directory, which the job must be able to write. */
+static int list_new_location(const struct host *h, struct offsite *offsite)
+{
+    const struct offsite_run as_root = offsite_run_begin(&h->o, NULL);
+    const struct file_path note = path_of(h->bundle.backups, "tidelock.txt", "");
+    struct offsite_run as_job = as_root;
+
+    if (offsite_list(offsite, &as_root) == CLI_OK) return CLI_OK;
+    report_note(h->o.command, "uploading a small file, in case the location is new");
+    as_job.account = getpwnam(DEPLOY_ACCOUNT);
+    if (file_store(&h->o, note.text, BYTES_LIT("Backups of Tidelock\n")) == CLI_OK &&
+        offsite_run_overwrite(&as_job, h->bundle.upload, note.text) != CLI_OK)
+        (void) offsite_run_overwrite(&as_root, h->bundle.upload, note.text);
+    (void) unlink(note.text);
+    return offsite_list(offsite, &as_root);
+}
+
 static int find_backups(const struct host *h, bool *found)
 {
-    const struct offsite_run t = offsite_run_begin(&h->o, NULL);
     struct offsite offsite;
     struct catalog local;
 
@@ -84,21 +104,45 @@ static int find_backups(const struct host *h, bool *found)
         *found |= strcmp(local.at[i].cluster, h->bundle.cluster) == 0;
     free(local.at);
     offsite_init(&offsite, h->bundle.backups);
-    const int status = offsite_is_set(&offsite) ? offsite_list(&offsite, &t) : CLI_OK;
+    const int status = offsite_is_set(&offsite) ? list_new_location(h, &offsite) : CLI_OK;
 
     *found |= offsite_count(&offsite) > 0;
     offsite_fini(&offsite);
     return status;
 }
 
+static bool has_joined(const struct host *h)
+{
+    static const char unjoined[] = "\njoined = no\n";
+    struct buf identity = { 0 };
+
+    (void) file_read_if_exists(&h->o, path_of(h->bundle.data, "identity", "").text,
+                               &identity);
+    const bool joined = identity.len > 0 && memmem(identity.ptr, identity.len, unjoined,
+                                                   strlen(unjoined)) == NULL;
+
+    buf_fini(&identity);
+    return joined;
+}
+
+/* A server reads the file only at its start. */
+static int permit_creation(const struct host *h)
+{
+    const struct file_path path = path_of(h->bundle.data, HOST_MAY_CREATE, "");
+    const int status = file_exists(path.text) ? CLI_OK : host_mark_unfinished(h);
+
+    return status == CLI_OK ? file_store(&h->o, path.text, BYTES_LIT("\n")) : status;
+}
+
 static int expect_first_start(const struct host *h)
 {
     bool has_backups = false;
 
-    if (host_is_forced(h) || find_cluster(h->bundle.members, NULL)) return CLI_OK;
-    const int status = find_backups(h, &has_backups);
+    if (find_cluster(h->bundle.members, NULL)) return CLI_OK;
+    const int status = host_is_forced(h) ? CLI_OK : find_backups(h, &has_backups);
 
-    if (status != CLI_OK || !has_backups) return status;
+    if (status != CLI_OK) return status;
+    if (!has_backups) return permit_creation(h);
     report_note(h->o.command,
                 "the server was not started: there are backups of the cluster %s, and this "
                 "bundle would create an empty one. Start the other hosts, or run `tidelock "
@@ -209,7 +253,9 @@ static struct replay_ask target_of(const struct words *w)
 {
     struct replay_ask target = { 0 };
 
-    for (size_t i = 1; i < w->count; i++) {
+    for (size_t i = 1; i <= w->count; i++) {
+        target.accepts_loss |= strcmp(w->at[i], "--accept-loss") == 0;
+        if (i == w->count) break;
         if (strcmp(w->at[i], "--to-time") == 0)
             (void) replay_parse_time(w->at[i + 1], &target.to_time_ms);
         if (strcmp(w->at[i], "--to-zxid") == 0)
@@ -384,23 +430,38 @@ static int carry_out(const struct host *h, const char *config)
     return strcmp(b->rebuild, "recover") == 0 ? recover(h, config) : restore(h);
 }
 
-/* Each `deploy restore` has a new ID, so only its own bundle counts as a repetition. */
 static int rebuild(const struct host *h, const char *config)
 {
-    const struct bytes id = bytes_str(h->bundle.rebuild_id);
     struct probe local;
 
-    if (text_file_has(RECORD, id) && host_has_data(h)) return CLI_OK;
     if (host_probe(h, &local) && local.leader != 0) return refuse_running(h);
     const int status = carry_out(h, config);
 
-    return status == CLI_OK ? file_store(&h->o, RECORD, id) : status;
+    return status == CLI_OK ? rebuild_request_record(h) : status;
+}
+
+bool host_data_is_obsolete(const struct host *h)
+{
+    return file_exists(path_of(h->bundle.data, HOST_OBSOLETE, "").text);
+}
+
+static int rejoin(const struct host *h)
+{
+    const struct host_bundle *b = &h->bundle;
+    const int status = expect_cluster(h, b->join[0] != '\0' ? b->join : b->members, false);
+
+    return status == CLI_OK ? set_aside(h, rebuild_point_of_others(h)) : status;
 }
 
 int host_data_prepare(const struct host *h, const char *config)
 {
-    if (h->bundle.rebuild[0] != '\0') return rebuild(h, config);
+    const struct host_bundle *b = &h->bundle;
+
+    if (b->rebuild[0] != '\0' && !rebuild_request_is_used(h)) return rebuild(h, config);
+    if (b->rebuild[0] != '\0')
+        report_note(h->o.command, "this bundle's restore or recovery is not done again");
+    if (host_data_is_obsolete(h)) return rejoin(h);
+    if (b->join[0] == '\0' && !has_joined(h)) return expect_first_start(h);
     if (host_has_data(h)) return CLI_OK;
-    if (h->bundle.join[0] == '\0') return expect_first_start(h);
-    return host_is_forced(h) ? CLI_OK : expect_cluster(h, h->bundle.join, false);
+    return host_is_forced(h) ? CLI_OK : expect_cluster(h, b->join, false);
 }

@@ -62,6 +62,16 @@ static struct buf *add_file(struct install *in, const char *path, mode_t mode,
     return &f->content;
 }
 
+/* OpenSSH rejects a key that belongs to its user and is readable by a group. Both root and the account
+ * run the off-site commands. */
+static mode_t mode_of(struct bytes content)
+{
+    const struct bytes label = BYTES_LIT("PRIVATE KEY-----");
+
+    return memmem(content.ptr, content.len, label.ptr, label.len) != NULL ? PRIVATE
+                                                                          : SECRET;
+}
+
 static void list_files(struct install *in)
 {
     const struct host_bundle *b = in->bundle;
@@ -74,8 +84,9 @@ static void list_files(struct install *in)
         snprintf(path, sizeof path, HOST_FILES "/%.*s", PRINTED(name));
         const bool is_named =
             memmem(b->config.ptr, b->config.len, path, strlen(path)) != NULL;
+        const struct bytes content = read_bytes(&r, SIZE_MAX);
 
-        buf_put_bytes_raw(add_file(in, path, SECRET, is_named), read_bytes(&r, SIZE_MAX));
+        buf_put_bytes_raw(add_file(in, path, mode_of(content), is_named), content);
     }
     host_put_pem(add_file(in, HOST_PEM, PRIVATE, true), b);
     host_put_backup_config(add_file(in, HOST_BACKUP_CONFIG, SECRET, false), b);
@@ -310,10 +321,11 @@ static int stage(const struct install *in, const struct host_file *f)
 static int check_staged(const struct install *in)
 {
     const struct file_path none = path_of(in->bundle->data, "none", "");
-    const int result =
-        HOST_RUN_SERVER(in->host, "--check-config", "--config", HOST_CONFIG STAGED, "--tls",
-                        HOST_PEM STAGED, "--data",
-                        in->bundle->rebuild[0] != '\0' ? none.text : in->bundle->data);
+    const bool is_replaced =
+        in->bundle->rebuild[0] != '\0' || host_data_is_obsolete(in->host);
+    const int result = HOST_RUN_SERVER(
+        in->host, "--check-config", "--config", HOST_CONFIG STAGED, "--tls",
+        HOST_PEM STAGED, "--data", is_replaced ? none.text : in->bundle->data);
 
     if (result != CLI_USAGE) return result;
     return report_usage(
@@ -338,7 +350,7 @@ static int publish(const struct install *in, const struct host_file *f)
 
     if (status != CLI_OK) return status;
     /* An existing link is older, and stays. The other hosts may no longer trust an old key. */
-    if (in->keeps_previous && f->is_for_server && f->mode != PRIVATE)
+    if (in->keeps_previous && f->is_for_server && strcmp(f->path.text, HOST_PEM) != 0)
         (void) link(f->path.text, with_suffix(f, PREVIOUS).text);
     return rename(staged(f).text, f->path.text) == 0 && os_sync_folder_of(f->path.text)
                ? CLI_OK

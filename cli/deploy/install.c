@@ -2,7 +2,8 @@
  *
  * Every step first checks whether it is needed, so repeating the command completes an
  * interrupted one. A new cluster forms only when all its servers run. The command therefore
- * does not wait for initial hosts that are down, and the last host completes the setup. */
+ * does not wait for initial hosts that are down, and the last host completes the setup. The same
+ * holds for a restore. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -25,8 +26,9 @@
 #include "cli/deploy/first_admin.h"
 #include "cli/deploy/host_data.h"
 #include "cli/deploy/host_files.h"
+#include "cli/deploy/host_revision.h"
 #include "cli/deploy/members.h"
-#include "cli/deploy/rebuild_point.h"
+#include "cli/deploy/settings.h"
 #include "core/base/os_file.h"
 #include "core/base/text.h"
 #include "core/tls/cert_generate.h"
@@ -218,6 +220,10 @@ static int start_server(const struct host *h)
     if (status == CLI_OK && h->has_systemd &&
         PROGRAM_RUN("systemctl", "start", "tidelock-backup.timer") != 0)
         status = systemctl_failed(h);
+    if (status == CLI_OK && h->has_systemd &&
+        PROGRAM_RUN("systemctl", host_bundle_uploads(&h->bundle) ? "restart" : "stop",
+                    "tidelock-upload.service") != 0)
+        status = systemctl_failed(h);
     if (status == CLI_OK) (void) unlink(HOST_UNFINISHED);
     return status;
 }
@@ -231,18 +237,36 @@ static bool find_absent(const struct host *h, struct buf *absent)
     struct server server;
     struct probe p;
 
-    for (struct bytes members = bytes_str(h->bundle.members); members.len > 0;) {
-        struct bytes member = bytes_cut(&members, ',');
-
-        (void) bytes_cut(&member, '=');
-        if (!server_parse(text_trim(member), &server) ||
-            strcmp(server.host, h->bundle.host) == 0)
-            continue;
-        strcpy(server.port, SERVER_PORT_DEFAULT);
-        if (!host_probe_other(bytes_str(server_text(&server, text)), HOST_PEM, &p) &&
-            p.rejection == 0)
+    for (struct bytes rest = bytes_str(h->bundle.members);
+         host_next_address(&rest, text);) {
+        if (server_parse(bytes_str(text), &server) &&
+            strcmp(server.host, h->bundle.host) != 0 &&
+            !host_probe_other(bytes_str(text), HOST_PEM, &p) && p.rejection == 0)
             buf_printf(absent, "  %s: %s\n", server.host, p.why);
     }
+    return absent->len > 0;
+}
+
+/* Appends the former members that a restored server waits for, once this host is not among them. The
+ * last host thus finds none, even if all are installed at once. */
+static bool find_awaited(const struct host *h, struct buf *absent)
+{
+    char address[SERVER_TEXT_MAX];
+    struct buf peers = { 0 };
+
+    host_put_awaited(h->socket, &peers);
+    for (struct bytes rest = bytes_str(h->bundle.join);
+         peers.len == 0 && !host_has_data(h) && host_next_address(&rest, address);)
+        host_put_awaited(address, &peers);
+    if (peers.len > 0 && !item_is_among(bytes_str(h->bundle.peer), buf_bytes(&peers))) {
+        buf_printf(
+            absent,
+            "  %.*s: may have writes that the restore lacks\nThe cluster does not serve "
+            "until then. If a host is gone for good, repeat `tidelock deploy restore` "
+            "with --accept-loss.\n",
+            PRINTED(buf_bytes(&peers)));
+    }
+    buf_fini(&peers);
     return absent->len > 0;
 }
 
@@ -260,7 +284,7 @@ static int report_no_leader(const struct host *h)
     return CLI_NO_QUORUM;
 }
 
-/* Succeeds when the server has a leader, or when initial hosts are not running yet. */
+/* Succeeds when the server has a leader, or waits for hosts that are not installed yet. */
 static int await_leader(const struct host *h, struct buf *absent)
 {
     const uint64_t until_ms =
@@ -276,7 +300,7 @@ static int await_leader(const struct host *h, struct buf *absent)
             report_note(h->o.command, "the server did not start; " SEE_LOG);
             return CLI_FAILED;
         }
-        if (p.node != 0 && find_absent(h, absent)) break;
+        if ((p.node != 0 && find_absent(h, absent)) || find_awaited(h, absent)) break;
         check_ms = clock_now_ms() + CHECK_MS;
     }
     return CLI_OK;
@@ -331,6 +355,7 @@ static int await_vote(const struct host *h)
 static void on_status(void *faults, const msgpack_object *result)
 {
     *(bool *) faults = field_uint(result, "boot_faults") != 0 ||
+                       field_is_true(result, "bundle_outdated") ||
                        field_bytes(result, "start_error").len > 0;
 }
 
@@ -397,7 +422,7 @@ static int complete_cluster(const struct host *h)
     const struct host_bundle *b = &h->bundle;
     int status = b->administrator[0] != '\0' ? create_administrator(h) : CLI_OK;
 
-    if (status == CLI_OK) status = rebuild_point_publish(h);
+    if (status == CLI_OK) status = host_revision_publish(h);
     if (status == CLI_OK) status = await_vote(h);
     if (status == CLI_OK) status = remove_replaced(h);
     return status == CLI_OK ? take_backup(h) : status;
@@ -438,6 +463,7 @@ static int run_server(struct host *h)
     if (status == CLI_OK) status = await_leader(h, &absent);
     if (status == CLI_OK) host_files_commit(h);
     else if (stays_down(h)) revert_settings(h);
+    if (status == CLI_OK) status = host_revision_record(h);
     h->o.timeout_ms = (uint32_t) options_number(&h->o, FLAG_TIMEOUT, LEADER_MS);
     h->o.given |= FLAG_BIT(TIMEOUT); /* so that requests wait for an election */
     if (status == CLI_OK && absent.len == 0) status = complete_cluster(h);
@@ -466,6 +492,7 @@ static int install(struct host *h)
 {
     int status = lock_host(&h->o);
 
+    if (status == CLI_OK) status = host_revision_check(h);
     if (status == CLI_OK) status = host_data_keep_founding(h);
     if (status == CLI_OK) status = host_files_install(h);
     if (status == CLI_OK) status = enable_units(h);

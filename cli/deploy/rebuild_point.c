@@ -1,33 +1,42 @@
 #include "cli/deploy/rebuild_point.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #include "cli/auth/text_file.h"
-#include "cli/common/ask.h"
+#include "cli/backup/diff.h"
+#include "cli/backup/offsite.h"
 #include "cli/common/report.h"
 #include "cli/deploy/nodes.h"
-#include "core/base/errors.h"
 
-/* Its data is "REBUILD-ID ZXID". A backup may contain the node of an earlier rebuild. */
-#define NODE "/tidelock/rebuilt"
+#define RECORD HOST_ETC "/rebuilt"
+
+struct rebuilt {
+    uint64_t id, zxid;
+};
 
 static bool is_loss_chosen(const struct host_bundle *b)
 {
-    struct stat s;
-
     return strstr(b->rebuild_flags, "--to-") != NULL ||
-           strstr(b->rebuild_flags, "--accept-loss") != NULL ||
-           (b->rebuild_from[0] != '\0' &&
-            (stat(b->rebuild_from, &s) != 0 || !S_ISDIR(s.st_mode)));
+           strstr(b->rebuild_flags, "--accept-loss") != NULL;
 }
 
-static uint64_t number_of(struct buf *text, size_t at)
+static uint64_t request_id(const struct host *h)
 {
+    return strtoull(h->bundle.rebuild_id, NULL, 10);
+}
+
+/* Frees `text`, which has pairs of numbers. Returns the pair with the highest first number. */
+static struct rebuilt take_latest(struct buf *text)
+{
+    struct rebuilt latest = { 0 }, r;
+
     buf_put_u8(text, '\0');
-    return strtoull((const char *) text->ptr + at, NULL, 10);
+    for (char *at = (char *) text->ptr; (r.id = strtoull(at, &at, 10)) != 0;) {
+        r.zxid = strtoull(at, &at, 10);
+        if (r.id > latest.id) latest = r;
+    }
+    buf_fini(text);
+    return latest;
 }
 
 int rebuild_point_read(const struct host *h, const char *data, uint64_t *zxid)
@@ -35,43 +44,23 @@ int rebuild_point_read(const struct host *h, const char *data, uint64_t *zxid)
     struct buf text = { 0 };
     const int status =
         text_file_read(&h->o, path_of(data, HOST_REBUILT_AT, "").text, &text);
+    const uint64_t number = take_latest(&text).id;
 
-    *zxid = is_loss_chosen(&h->bundle) ? REBUILD_POINT_ANY : number_of(&text, 0);
-    buf_fini(&text);
-    return status;
-}
-
-int rebuild_point_publish(const struct host *h)
-{
-    const struct host_bundle *b = &h->bundle;
-    struct buf data = { 0 };
-    uint64_t zxid;
-
-    if (b->rebuild[0] == '\0' || strcmp(b->rebuild, "join") == 0 ||
-        !file_exists(path_of(b->data, HOST_REBUILT_AT, "").text))
-        return CLI_OK;
-    int status = rebuild_point_read(h, b->data, &zxid);
-
-    buf_printf(&data, "%s %" PRIu64, b->rebuild_id, zxid);
-    if (status == CLI_OK) status = nodes_store(&h->o, NODE, buf_bytes(&data));
-    buf_fini(&data);
+    *zxid = is_loss_chosen(&h->bundle) ? REBUILD_POINT_ANY : number;
     return status;
 }
 
 static bool try_fetch(const struct host *h, uint64_t *zxid)
 {
     struct options first = h->o;
-    struct buf data = { 0 }, id = { 0 };
+    struct buf data = { 0 };
 
     first.servers = h->bundle.rebuild_on;
-    buf_printf(&id, "%s ", h->bundle.rebuild_id);
-    const bool found = nodes_peek(&first, NODE, &data) &&
-                       bytes_begin_with(buf_bytes(&data), buf_bytes(&id));
+    (void) nodes_peek(&first, HOST_REBUILT_NODE, &data);
+    const struct rebuilt r = take_latest(&data);
 
-    if (found) *zxid = number_of(&data, id.len);
-    buf_fini(&data);
-    buf_fini(&id);
-    return found;
+    *zxid = is_loss_chosen(&h->bundle) ? REBUILD_POINT_ANY : r.zxid;
+    return r.id == request_id(h);
 }
 
 int rebuild_point_fetch(const struct host *h, uint64_t *zxid)
@@ -89,4 +78,59 @@ int rebuild_point_fetch(const struct host *h, uint64_t *zxid)
                 "this command",
                 h->bundle.rebuild_on);
     return CLI_UNREACHABLE;
+}
+
+static struct rebuilt of_others(const struct host *h)
+{
+    struct buf data = { 0 };
+
+    host_peek_others(h, HOST_REBUILT_NODE, &data);
+    return take_latest(&data);
+}
+
+uint64_t rebuild_point_of_others(const struct host *h)
+{
+    return of_others(h).zxid;
+}
+
+/* The restore itself reports what cannot be downloaded or read. */
+static struct rebuilt of_newest_backup(const struct host *h)
+{
+    const struct offsite_run t = offsite_run_begin(&h->o, NULL);
+    const char *folder = h->bundle.backups, *name = NULL;
+    struct buf data = { 0 };
+    struct offsite offsite;
+    struct catalog all;
+
+    offsite_init(&offsite, folder);
+    if (offsite_is_set(&offsite) && offsite_list(&offsite, &t) == 0 &&
+        offsite_count(&offsite) > 0)
+        (void) offsite_download_backup(&offsite, &t, offsite_at(&offsite, 0)->name);
+    offsite_fini(&offsite);
+    (void) catalog_read(&all, folder);
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.at[i].state == CATALOG_BACKUP &&
+            strcmp(all.at[i].cluster, h->bundle.cluster) == 0)
+            name = all.at[i].name;
+    }
+    if (name != NULL)
+        (void) backup_read_node(&h->o, path_of(folder, name, "").text, HOST_REBUILT_NODE,
+                                &data);
+    free(all.at);
+    return take_latest(&data);
+}
+
+int rebuild_request_record(const struct host *h)
+{
+    return file_store(&h->o, RECORD, bytes_str(h->bundle.rebuild_id));
+}
+
+bool rebuild_request_is_used(const struct host *h)
+{
+    struct buf record = { 0 };
+
+    (void) file_read_if_exists(&h->o, RECORD, &record);
+    if (take_latest(&record).id >= request_id(h)) return true;
+    if (strcmp(h->bundle.rebuild, "join") == 0) return of_others(h).id > request_id(h);
+    return of_others(h).id >= request_id(h) || of_newest_backup(h).id >= request_id(h);
 }

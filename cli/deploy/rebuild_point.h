@@ -1,9 +1,10 @@
-/* rebuild_point.h -- the last transaction that a restore or a recovery has kept.
+/* rebuild_point.h -- what a restore or a recovery records: the operator's request, and the last
+ * transaction that it has kept.
  *
- * `tidelockd restore` and `recover` write its zxid into the data directory. The first host stores it
- * in the new cluster, and each other host reads it there before it moves its own data aside.
+ * The first host writes both into the new cluster's state (HOST_REBUILT_NODE), so every later server
+ * and backup has them. Later requests have higher IDs.
  *
- * The functions print any error, and return the exit status. */
+ * The functions that return an int print any error, and return the exit status. */
 #ifndef CLI_DEPLOY_REBUILD_POINT_H
 #define CLI_DEPLOY_REBUILD_POINT_H
 
@@ -14,9 +15,15 @@
 
 /* On the first host. `data` is the directory that was restored or recovered. */
 int rebuild_point_read(const struct host *h, const char *data, uint64_t *zxid);
-/* Does nothing unless this is the first host. Its server must have a leader. */
-int rebuild_point_publish(const struct host *h);
-/* On another host. Waits until the first host has published the point. */
+/* On another host. Waits until the first host runs the rebuilt cluster. */
 int rebuild_point_fetch(const struct host *h, uint64_t *zxid);
+/* The point of the latest rebuild that another host has; 0: none. */
+uint64_t rebuild_point_of_others(const struct host *h);
+
+/* Records that this host has done its part of the bundle's request. */
+int rebuild_request_record(const struct host *h);
+/* True if this host has done its part of this request, or of a later one. For the first host, which
+ * may have lost that record, the other hosts and the newest backup count too. */
+bool rebuild_request_is_used(const struct host *h);
 
 #endif

@@ -38,15 +38,14 @@ static void put_plain(struct buf *text, const char *folder, struct steps s)
                s.advice != NULL ? "\n" : "");
     if (s.are_new) put_prometheus(text, s);
     buf_printf(text,
-               "Next, install each of these bundles on its host, as root:\n"
-               "%s"
-               "  ssh root@HOST tidelock deploy install - <%s/HOST.bundle\n"
-               "Then check the cluster:\n"
-               "  tidelock doctor --access %s/" DEPLOY_ACCESS_FILE "\n",
-               s.are_new ? "  install.sh HOST.bundle   # from the unpacked release; or, if "
-                           "Tidelock is installed:\n"
-                         : "",
-               folder, folder);
+               "Next, install the bundles, and check the cluster:\n  tidelock deploy apply "
+               "%s%s%s\n",
+               folder, s.count == 1 ? " " : "", s.count == 1 ? s.hosts[0] : "");
+    buf_printf(
+        text,
+        "  tidelock doctor --access %s/" DEPLOY_ACCESS_FILE "\n"
+        "Without ssh, run `tidelock deploy install HOST.bundle` on each host, as root.\n",
+        folder);
 }
 
 int steps_print(const struct options *o, struct steps s)

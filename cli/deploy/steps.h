@@ -7,7 +7,7 @@
 struct steps {
     const char *const *hosts;
     size_t count;
-    bool are_new; /* the hosts may lack the programs, and monitoring does not know them */
+    bool are_new;       /* they are all hosts of a new cluster */
     const char *advice; /* whole lines; may be NULL */
 };
 

@@ -20,6 +20,7 @@ install(TARGETS tidelock-local LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} NAMEL
 install(TARGETS tidelockd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tidelock-server)
 install(CODE "include(\"${PROJECT_BINARY_DIR}/configured.cmake\")
 install_configured(cli/tidelockd/tidelockd.service.in lib/systemd/system/tidelockd.service)
+install_configured(cli/packaging/tidelock-upload.service.in lib/systemd/system/tidelock-upload.service)
 install_configured(cli/packaging/tidelock-backup.service.in lib/systemd/system/tidelock-backup.service)"
         COMPONENT tidelock-server)
 install(FILES cli/packaging/tidelock-backup.timer DESTINATION lib/systemd/system COMPONENT tidelock-server)

@@ -1,7 +1,7 @@
 /* last_backup.h -- the nodes that record how the scheduled backups went. Pure.
  *
  *     BACKUP_LAST    {"time_ms": N, "bytes": N, "file": NAME, "slot": N, "cluster_id": HEX,
- *                     "period_s": N}
+ *                     "period_s": N, "rehearsed_ms": N, "rehearsed_with": N, "rehearsal_failed": 0|1}
  *     BACKUP_FAILED  {"time_ms": N, "failures": N, "host": N}; `host` is a hash of the name
  *
  * Release 0.2.0 writes only the first three members of BACKUP_LAST, and 0.3.0 the first five.
@@ -18,8 +18,9 @@
 struct backup_record {
     uint64_t time_ms; /* UTC; 0: there is no record */
     uint64_t bytes;
-    uint32_t period_s; /* 0: unknown */
-    uint32_t failures; /* runs since that backup */
+    uint32_t period_s;     /* 0: unknown */
+    uint32_t failures;     /* runs since that backup */
+    bool rehearsal_failed; /* cli/backup/rehearse.h */
 };
 
 /* A restored cluster has no record, although it inherits the node of the original. */

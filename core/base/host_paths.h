@@ -8,13 +8,23 @@
 #define HOST_BACKUP_CONFIG HOST_ETC "/backup.conf"
 #define HOST_JOB_ENV       HOST_ETC "/deploy.env"
 #define HOST_FILES         HOST_ETC "/files"
+/* The revision of the installed bundle (core/health/revisions.h). */
+#define HOST_REVISION HOST_ETC "/revision"
 /* Exists from an installation's first change until the server runs with all changes. */
 #define HOST_UNFINISHED HOST_ETC "/unfinished"
 
-/* This variable tells `tidelockd restore` and `recover` that the installer starts the server next. */
+/* This variable tells `tidelockd restore` and `recover` that the installer starts the server next.
+ * Its value is the ID of the operator's request. */
 #define HOST_INSTALLING "TIDELOCK_INSTALLING"
 /* They then write this file in the data directory, with the zxid of the last transaction that they kept. */
 #define HOST_REBUILT_AT "identity.rebuilt-at"
+/* They also write "ID ZXID" to this node, which every later backup contains. */
+#define HOST_REBUILT_NODE "/tidelock/rebuilt"
+/* An installed server creates a cluster only if its data directory has this file. It deletes the file
+ * when it has a cluster. */
+#define HOST_MAY_CREATE "may-create"
+/* This file in the data directory shows that the cluster was rebuilt without this server. */
+#define HOST_OBSOLETE "identity.obsolete"
 /* The exit status of `tidelockd set-aside --max-zxid N` if the server has later writes. */
 #define HOST_HAS_LATER_WRITES 5
 

@@ -62,6 +62,13 @@ void check_backups(struct findings *f, const struct cluster_facts *c)
     const struct server_facts *s = newest_record(c);
 
     if (s == NULL) return;
+    if (s->rehearsal_failed) {
+        findings_add(
+            f, FINDING_WARN, "rehearsal",
+            "run `tidelock backup rehearse` on a host to see why. After the repair, "
+            "run `systemctl start tidelock-backup` there",
+            "the off-site copy could not be downloaded and restored");
+    }
     if (s->backup_time_ms == 0 && s->backup_failures > 0) {
         findings_add(f, FINDING_WARN, "backup", SEE_JOURNAL,
                      "no scheduled backup has ever succeeded, and the latest run failed");

@@ -147,6 +147,10 @@ static void check_disk(struct findings *f, const struct server_facts *s)
                      "free some disk space on the server, or delete nodes from the tree "
                      "(deleting works until the reserve is used up)",
                      "the disk of server %" PRIu32 " is full", s->node);
+    } else if (s->disk_low) {
+        findings_add(f, FINDING_WARN, "disk",
+                     "free some disk space on the server, or enlarge the disk",
+                     "the disk of server %" PRIu32 " is nearly full", s->node);
     }
     if (s->disk_us > CHECK_SLOW_DISK_US) {
         findings_add(f, FINDING_WARN, "disk_latency",
@@ -193,6 +197,9 @@ static void check_boot(struct findings *f, const struct server_facts *s)
           "run `tidelock restart` on that host, or undo the change" },
         { BOOT_INSTALL_UNFINISHED, "has an unfinished installation",
           "install that host's bundle again" },
+        { BOOT_MOUNT_MISSING,
+          "has its data on a disk that is not mounted when its host boots",
+          "add the disk to /etc/fstab on that host" },
     };
 
     if (s->start_error[0] != '\0') {
@@ -214,6 +221,13 @@ void check_server(struct findings *f, const struct server_facts *s)
     check_boot(f, s);
     check_disk(f, s);
     check_background_work(f, s);
+    if (s->bundle_outdated) {
+        findings_add(f, FINDING_WARN, "bundle",
+                     "run `tidelock deploy apply`, or install that host's current bundle",
+                     "server %" PRIu32
+                     " has an outdated bundle, and lacks a change to its settings",
+                     s->node);
+    }
     if (s->quarantined > 0) {
         findings_add(
             f, FINDING_WARN, "quarantine",

@@ -15,6 +15,8 @@
 
 enum {
     CHECK_SLOW_DISK_US = 20000,
+    CHECK_DISK_LOW_SHARE = 10, /* a disk is nearly full with less than a tenth free, */
+    CHECK_DISK_LOW_GIB = 2,    /* unless this much is free */
     CHECK_CLOCK_OFFSET_S = 5,
     CHECK_CERT_WARN_DAYS = 30,
     CHECK_CERT_BAD_DAYS = 3,

@@ -46,19 +46,24 @@ void server_facts_put(struct buf *out, const struct server_facts *s)
 #undef PUT
     buf_put_bytes(out, bytes_str(s->archive_error));
     buf_put_bytes(out, bytes_str(s->timer_names));
+    const bool warns = s->disk_low || s->bundle_outdated || s->rehearsal_failed;
     const bool boots = s->boot_faults == 0 && s->start_error[0] == '\0';
 
     if (s->background_skipped == 0 && !s->background_suspended && s->backup_period_s == 0 &&
-        s->backup_failures == 0 && boots) {
+        s->backup_failures == 0 && boots && !warns) {
         return;
     }
     buf_put_uint(out, s->background_skipped);
     buf_put_uint(out, s->background_suspended);
     buf_put_uint(out, s->backup_period_s);
     buf_put_uint(out, s->backup_failures);
-    if (boots) return;
+    if (boots && !warns) return;
     buf_put_uint(out, s->boot_faults);
     buf_put_bytes(out, bytes_str(s->start_error));
+    if (!warns) return;
+    buf_put_uint(out, s->disk_low);
+    buf_put_uint(out, s->bundle_outdated);
+    buf_put_uint(out, s->rehearsal_failed);
 }
 
 static void read_text(struct reader *r, char out[FACTS_TEXT_MAX])
@@ -82,6 +87,10 @@ static void read_optional(struct reader *r, struct server_facts *s)
     if (reader_left(r) == 0) return;
     s->boot_faults = (uint32_t) read_uint(r);
     read_text(r, s->start_error);
+    if (reader_left(r) == 0) return;
+    s->disk_low = read_uint(r) != 0;
+    s->bundle_outdated = read_uint(r) != 0;
+    s->rehearsal_failed = read_uint(r) != 0;
 }
 
 bool server_facts_read(struct bytes in, struct server_facts *s)

@@ -21,6 +21,7 @@ enum boot_fault {
     BOOT_TIMER_DISABLED = 2,
     BOOT_CONFIG_CHANGED = 4,
     BOOT_INSTALL_UNFINISHED = 8,
+    BOOT_MOUNT_MISSING = 16,
 };
 
 /* A fact that an older release does not report is zero. */
@@ -48,6 +49,9 @@ struct server_facts {
     bool background_suspended;
     uint32_t boot_faults;
     char start_error[FACTS_TEXT_MAX]; /* why it could not start again; "": it could */
+    bool disk_low;                    /* see CHECK_DISK_LOW_SHARE */
+    bool bundle_outdated;             /* revisions.h */
+    bool rehearsal_failed;            /* the latest attempt to restore the off-site copy */
 };
 
 /* Adds to timer_names, if it fits. `error` is the name of the latest error, and may be empty. */

@@ -22,6 +22,7 @@
 #include "core/server/net/clock.h"
 #include "core/offline/skip_ids.h"
 #include "core/session/session.h"
+#include "core/tree/path.h"
 
 enum { DIRTY_BYTES = 4 << 20, LOOK_US = 2000 };
 
@@ -34,7 +35,7 @@ struct recovery {
     struct log_recovered found; /* by the log */
     struct machine machine;
     struct roster roster; /* the old one, then the new one */
-    struct buf former;    /* the other members of the old roster: MARKER_UNCONFIRMED */
+    struct buf former;    /* the members of the old roster: MARKER_UNCONFIRMED */
     struct buf skipped;   /* the report of skip_ids() */
     bool resumes;         /* an interrupted attempt has already written the new state */
     uint64_t adopted;     /* slots that it had voted for only */
@@ -135,13 +136,13 @@ static void applied(void *ctx, uint64_t slot)
     state_turn_blocking(r->state, slot);
 }
 
-static int apply_all(struct recovery *r)
+static int apply_log(struct recovery *r, uint32_t votes_count)
 {
     const struct refound_log log = { .ctx = r,
                                      .read = read_slot,
                                      .applied = applied,
                                      .chosen = r->found.chosen,
-                                     .votes_count = r->found.votes_count,
+                                     .votes_count = votes_count,
                                      .votes = r->found.votes };
     int code = refound_apply(&r->machine, &log, &r->adopted);
 
@@ -171,20 +172,19 @@ static void become(const struct recover_ask *ask, struct config *c)
     c->members_count = 1;
 }
 
-/* A server with an address that the old cluster did not use may be a test of a backup, which
- * must work while that cluster runs. */
+/* Lists nothing if this server was the only member. */
 static void list_former(struct recovery *r, const struct roster *old, const char *own)
 {
-    bool was_member = false;
+    bool has_others = false;
 
     for (uint32_t i = 0; i < old->count; i++) {
         const struct member *m = &old->at[i];
 
-        if (m->peer[0] == '\0') continue;
-        if (strcmp(m->peer, own) == 0) was_member = true;
-        else buf_printf(&r->former, "%u=%s\n", (unsigned) m->id, m->peer);
+        if (m->peer[0] == '\0' || m->incarnation == 0) continue;
+        has_others |= strcmp(m->peer, own) != 0;
+        buf_printf(&r->former, "%u=%s\n", (unsigned) m->id, m->peer);
     }
-    if (!was_member) buf_clear(&r->former);
+    if (!has_others) buf_clear(&r->former);
 }
 
 static int make_roster(struct recovery *r)
@@ -253,6 +253,32 @@ static void end_sessions(struct machine *m, struct state *state)
     m->applied->digesting = false;
 }
 
+static void store_node(struct machine *m, struct bytes path, struct bytes data)
+{
+    const struct tree_context c = { .zxid = m->zxid, .time_ms = m->time_ms, .clock_ms = m->clock_ms,
+                                    .tally = &m->tally, .level = m->level.number };
+    struct node n;
+
+    if (!node_read_head(&m->applied->view, path_parent(path), &n))
+        store_node(m, path_parent(path), BYTES_LIT(""));
+    const enum op_kind kind = node_read_head(&m->applied->view, path, &n) ? OP_SET : OP_CREATE;
+
+    m->applied->digesting = true;
+    tree_apply(m->applied, &c, &(struct op){ .kind = kind, .path = path, .data = data });
+    m->applied->digesting = false;
+}
+
+/* The other hosts read it before this server serves. */
+static void store_request(struct recovery *r)
+{
+    struct buf text = { 0 };
+
+    buf_printf(&text, "%.20s ", getenv(HOST_INSTALLING));
+    if (marker_read(r->dir.path, HOST_REBUILT_AT, &text))
+        store_node(&r->machine, BYTES_LIT(HOST_REBUILT_NODE), bytes_str((const char *) text.ptr));
+    buf_fini(&text);
+}
+
 static int write_state(struct recovery *r)
 {
     const uint64_t slot = machine_slot(&r->machine);
@@ -260,7 +286,8 @@ static int write_state(struct recovery *r)
 
     date_lineage(&r->machine.level, time_ms);
     if (r->ask->restores) end_sessions(&r->machine, r->state);
-    if (r->ask->skip_ids > 0) skip_ids(&r->machine, r->state, r->ask->skip_ids, &r->skipped);
+    if (r->ask->skip_ids.count > 0) skip_ids(&r->machine, r->state, r->ask->skip_ids.count, &r->skipped);
+    if (recover_is_unattended()) store_request(r);
     machine_refound(&r->machine, &r->roster,
                     next_zxid(r->machine.zxid, r->machine.level.created_at_0_3, time_ms));
     flush_state(r->state, slot);
@@ -328,6 +355,10 @@ static int write_markers(struct recovery *r)
         code = marker_write(path, MARKER_UNCONFIRMED, buf_bytes(&r->former), r->why);
     if (code == 0 && !r->ask->restores)
         code = marker_write(path, MARKER_MAJORITY_LOST, BYTES_LIT(""), r->why);
+    if (code == 0) {
+        code = r->ask->awaits_all ? marker_write(path, MARKER_AWAITS_ALL, BYTES_LIT(""), r->why)
+                                  : marker_remove(path, MARKER_AWAITS_ALL, r->why);
+    }
     if (code == 0) code = marker_remove(path, MARKER_OLD_COPY, r->why);
     return code == 0 ? marker_remove(path, MARKER_OBSOLETE, r->why) : code;
 }
@@ -396,7 +427,10 @@ static int load(struct recovery *r)
 
     if (code == 0) code = open_state(r);
     if (code == 0) code = open_log(r);
-    if (code == 0) code = apply_all(r);
+    /* After a refusal, the server may return to its old cluster, so no vote is applied before. */
+    if (code == 0) code = apply_log(r, 0);
+    if (code == 0) code = skip_ids_expect(&r->machine, r->state, r->ask->skip_ids, r->why);
+    if (code == 0) code = apply_log(r, r->found.votes_count);
     drop_votes(r);
     if (r->log != NULL) log_close(r->log);
     r->log = NULL;
@@ -406,19 +440,6 @@ static int load(struct recovery *r)
 bool recover_is_unattended(void)
 {
     return getenv(HOST_INSTALLING) != NULL;
-}
-
-/* A warning would come too late for a server that starts at once. */
-static int expect_unique_ids(struct recovery *r)
-{
-    if (!recover_is_unattended() || r->ask->skip_ids > 0 ||
-        !skip_ids_has_sequence(&r->machine, r->state))
-        return 0;
-    return refuse(r, ERR_CONFIG,
-                  "the server must not start, because `id.next` would repeat the numbers that it "
-                  "issued in lost writes. Repeat the `tidelock deploy` command with --skip-ids N, "
-                  "where N is at least 1, and at least the count that any one sequence has issued "
-                  "in lost writes");
 }
 
 static void tell(const struct recovery *r, struct buf *say)
@@ -449,7 +470,6 @@ static void tell(const struct recovery *r, struct buf *say)
                  "`members` and `bootstrap`, set `join` to this server's "
                  "client address, run `tidelockd set-aside`, and start that "
                  "server\n" RECOVER_ONE_MACHINE);
-    if (r->ask->skip_ids == 0) buf_printf(say, SKIP_IDS_WARNING, stamp, "");
 }
 
 static int fill(const struct recover_ask *ask, char *why)
@@ -474,12 +494,10 @@ int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_
     if (code == 0) {
         code = load(r);
         if (code == 0) code = begin_anew(r);
-        const int ids_code = code == 0 ? expect_unique_ids(r) : 0;
         if (code == 0) tell(r, say);
         machine_fini(&r->machine);
         if (r->state != NULL) state_close(r->state);
         if (code == 0) code = datadir_copy_owner(ask->data, why);
-        if (code == 0) code = ids_code;
         datadir_close(&r->dir);
     }
     buf_fini(&r->former);

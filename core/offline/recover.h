@@ -15,6 +15,7 @@
 #define CORE_OFFLINE_RECOVER_H
 
 #include "core/base/bytes.h"
+#include "core/offline/skip_ids.h"
 #include "core/server/net/address.h"
 #include "core/server/setup/first_zxid.h"
 #include "core/server/setup/identity.h"
@@ -43,7 +44,8 @@ struct recover_ask {
     struct address peer;
     struct address client; /* what clients are told; not given: as before */
     bool forces; /* --force-new-cluster: the first start does not check the other servers */
-    uint64_t skip_ids; /* skip_ids.h */
+    struct skip_ids skip_ids;
+    bool awaits_all; /* no loss was accepted: MARKER_AWAITS_ALL */
     bool restores; /* from a backup, so all sessions end */
 };
 

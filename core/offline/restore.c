@@ -15,7 +15,6 @@
 #include "core/server/setup/datadir.h"
 #include "core/server/setup/markers.h"
 #include "core/offline/recover.h"
-#include "core/offline/skip_ids.h"
 #include "core/state/state.h"
 
 enum { CACHE_BYTES = 4 << 20, AHEAD_MAX = 8, LOOK_US = 500 };
@@ -317,8 +316,6 @@ static void tell(const struct restoring *r, struct buf *say)
         put_join_advice(c, say);
     }
     put_archive_report(r, say);
-    if (r->ask->skip_ids == 0 && !recover_is_unattended())
-        buf_printf(say, SKIP_IDS_WARNING, stamp, "run `tidelockd set-aside`, and ");
     put_warnings(r, stamp, say);
 }
 
@@ -337,6 +334,7 @@ static int fill(struct restoring *r)
 static int found(struct restoring *r, struct buf *say)
 {
     const struct config *c = r->ask->config;
+    const struct replay_ask *moment = &r->ask->moment;
     const struct recover_ask ask = {
         .data = c->data,
         .id = c->id,
@@ -344,10 +342,15 @@ static int found(struct restoring *r, struct buf *say)
         .client = *client_told(c),
         .forces = c->force_new_cluster,
         .skip_ids = r->ask->skip_ids,
+        .awaits_all =
+            !moment->accepts_loss && moment->to_zxid == 0 && moment->to_time_ms == 0,
         .restores = true,
     };
 
-    return recover_run(&ask, say, r->why, CONFIG_WHY_MAX);
+    const int code = recover_run(&ask, say, r->why, CONFIG_WHY_MAX);
+
+    if (code == ERR_CONFIG) undo(r); /* a refusal, not an interruption */
+    return code;
 }
 
 int restore_run(const struct restore_ask *ask, struct buf *say, char why[CONFIG_WHY_MAX])

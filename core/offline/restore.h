@@ -11,13 +11,14 @@
 
 #include "core/server/setup/config.h"
 #include "core/offline/replay.h"
+#include "core/offline/skip_ids.h"
 
 struct restore_ask {
     const struct config *config; /* the server's new identity and addresses */
     const char *from;            /* the backup file, or "-" for standard input */
     /* The point in time to restore to, if it is later than the backup. */
     struct replay_ask moment;
-    uint64_t skip_ids; /* skip_ids.h */
+    struct skip_ids skip_ids;
     /* Called periodically. May be NULL. */
     void (*progress)(void *ctx, uint64_t bytes);
     void *ctx;

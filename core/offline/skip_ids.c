@@ -1,7 +1,9 @@
 #include "core/offline/skip_ids.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
+#include "core/base/errors.h"
 #include "core/tree/id_sequence.h"
 #include "core/tree/path.h"
 
@@ -13,20 +15,27 @@ static bool read_sequence(struct machine *m, struct bytes path, uint64_t *last)
            id_sequence_last(n.data, last);
 }
 
-bool skip_ids_has_sequence(struct machine *m, struct state *state)
+int skip_ids_expect(struct machine *m, struct state *state, struct skip_ids skip,
+                    char why[CONFIG_WHY_MAX])
 {
     struct buf key = { 0 }, path = { 0 };
     bool found = false;
     uint64_t last;
 
-    while (!found && kv_next(&m->applied->view, BYTES_LIT("n"), &key)) {
+    while (!skip.is_given && !found && kv_next(&m->applied->view, BYTES_LIT("n"), &key)) {
         node_key_path(&path, buf_bytes(&key));
         found = read_sequence(m, buf_bytes(&path), &last);
         state_trim(state);
     }
     buf_fini(&key);
     buf_fini(&path);
-    return found;
+    if (!found) return 0;
+    snprintf(
+        why, CONFIG_WHY_MAX,
+        "the data has an ID sequence, and `id.next` would repeat the numbers that it "
+        "issued in lost writes. Repeat the restore or recovery with --skip-ids N, where "
+        "N is at least the count that any one sequence has issued in lost writes");
+    return ERR_CONFIG;
 }
 
 /* Returns false if the node is not a sequence. */

@@ -8,26 +8,27 @@
 #include <stdlib.h>
 
 #include "core/machine/machine.h"
+#include "core/server/setup/config.h"
 #include "core/state/state.h"
-
-/* A format with two strings: the time of the newest write, and the step to take first. */
-#define SKIP_IDS_WARNING                                                                   \
-    "warning: `id.next` repeats the numbers that it issued in lost writes. If you use it " \
-    "and writes after %s are lost, do not start the server yet: %srepeat this command "    \
-    "with --skip-ids N, where N is at least the count that any one sequence has issued "   \
-    "since\n"
 
 #define SKIP_IDS_MAX UINT64_C(1000000000000) /* as for `tidelock backup restore` */
 
-static inline bool skip_ids_parse(const char *text, uint64_t *count)
+struct skip_ids {
+    bool is_given;
+    uint64_t count;
+};
+
+static inline bool skip_ids_parse(const char *text, struct skip_ids *skip)
 {
     char *end;
 
-    *count = strtoull(text, &end, 10);
-    return *text >= '0' && *text <= '9' && *end == '\0' && *count <= SKIP_IDS_MAX;
+    *skip = (struct skip_ids){ true, strtoull(text, &end, 10) };
+    return *text >= '0' && *text <= '9' && *end == '\0' && skip->count <= SKIP_IDS_MAX;
 }
 
-bool skip_ids_has_sequence(struct machine *m, struct state *state);
+/* ERR_CONFIG, with one line in `why`, if the state has a sequence and the flag is missing. */
+int skip_ids_expect(struct machine *m, struct state *state, struct skip_ids skip,
+                    char why[CONFIG_WHY_MAX]);
 
 /* Raises each sequence by `count`, and reports that in `say`. The state is changed outside of any
  * transaction, so machine_refound() must follow. */

@@ -2,8 +2,11 @@
 import os
 import platform
 import re
+import subprocess
 
-from tidelock import same, wait_for
+from machines import write
+from packaged_machines import PATH
+from tidelock import BIN, make_folder, same, wait_for
 
 PAGES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/operations")
 SSH = re.compile(r"(?:(.*) \| )?ssh root@10\.0\.0\.(\d) '?(.*?)'?(?: <(\S+))?( &)?")
@@ -15,6 +18,14 @@ def blocks(page, heading, language="console"):
         section = file.read().split("# " + heading + "\n")[1].split("\n##")[0]
     section = section.replace("x86_64", platform.machine())
     return re.findall(r"```%s\n(.*?)\n```" % language, section, re.S)
+
+
+def by_hand(number):
+    """The commands that copy the release and the bundle to a host, install both, and install only
+    a bundle."""
+    copy, install = blocks("deploy.md", "Install one bundle")[0].splitlines()[1:]
+    update = "ssh root@10.0.0.1 tidelock deploy install - <prod/10.0.0.1.bundle"
+    return [line.replace("10.0.0.1", "10.0.0.%d" % number) for line in (copy, install, update)]
 
 
 def fails(machine, script, status, words):
@@ -37,6 +48,21 @@ class Operator:
             script = "(%s) </hosts/%s/root/work/input%s" % (script, self.own.address, number)
         return self.hosts[int(number)], script
 
+    def run(self, line):
+        """Runs a command that calls `ssh` in the operator's directory, but outside of that machine,
+        because only the test itself can enter the hosts. Returns the exit status and the output."""
+        tools = make_folder()
+        cases = "".join('root@%s) exec env -i PATH=%s HOME=/root nsenter -t %s --net --mount --pid '
+                        'sh -c "cd /root/work; $*" ;;\n' % (host.address, PATH, host.pid)
+                        for host in self.hosts.values())
+        write(tools + "/ssh", "#!/bin/sh\nto=$1; shift\ncase $to in\n%sesac\nexit 255\n" % cases,
+              0o755)
+        done = subprocess.run(["sh", "-ec", line], cwd=self.own.root + "/root/work",
+                              env={"PATH": ":".join((tools, BIN, PATH))}, stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              timeout=300, check=False)
+        return done.returncode, done.stdout
+
     def wait(self):
         outputs = [job.communicate(timeout=150)[0] for job in self.jobs]
         same([job.returncode for job in self.jobs], [0] * len(outputs), "".join(outputs))
@@ -48,6 +74,10 @@ class Operator:
             return self.wait()
         if " doctor " in line:
             return self.check_doctor(line)
+        if " deploy apply " in line:
+            status, output = self.run(line)
+            same(status, 0, line + "\n" + output)
+            return output
         if not SSH.fullmatch(line):
             return self.own.do(line)
         host, script = self.remote(line)

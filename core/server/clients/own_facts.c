@@ -1,12 +1,15 @@
 #include "core/server/clients/own_facts.h"
 
 #include <stdio.h>
+#include <sys/statvfs.h>
 
 #include "core/base/errors.h"
 #include "core/resolver/txn/background.h"
 #include "core/resolver/triggers/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
+#include "core/health/checks.h"
+#include "core/health/revisions.h"
 #include "core/server/setup/boot_check.h"
 #include "core/tree/node.h"
 
@@ -54,6 +57,23 @@ static void add_timers(const struct service *s, struct server_facts *f)
                                 bytes_str(error_name(failing[i].code)));
 }
 
+static bool is_disk_low(const char *data)
+{
+    struct statvfs disk;
+
+    return statvfs(data, &disk) == 0 &&
+           disk.f_bavail < disk.f_blocks / CHECK_DISK_LOW_SHARE &&
+           (uint64_t) disk.f_bavail * disk.f_frsize < (uint64_t) CHECK_DISK_LOW_GIB << 30;
+}
+
+static struct bytes current_revisions(const struct service *s)
+{
+    struct node n;
+
+    return node_read(driver_view(s->driver), BYTES_LIT(REVISIONS_NODE), &n) ? n.data
+                                                                            : BYTES_LIT("");
+}
+
 struct server_facts own_facts(const struct service *s)
 {
     const int32_t days = keyring_days(s->keyring);
@@ -76,10 +96,12 @@ struct server_facts own_facts(const struct service *s)
         .backup_time_ms = backup.time_ms,
         .backup_period_s = backup.period_s,
         .backup_failures = backup.failures,
+        .rehearsal_failed = backup.rehearsal_failed,
+        .disk_low = is_disk_low(s->config->data),
     };
 
     add_archive(s, &f);
     add_timers(s, &f);
-    boot_check_read(&f);
+    boot_check_read(&f, current_revisions(s));
     return f;
 }

@@ -99,4 +99,11 @@ const char *peers_client_address(const struct peers *p, uint32_t node);
 /* Rises when one of them changes. */
 uint64_t peers_client_version(const struct peers *p);
 
+/* For a restored server (rival_check.h). Records that the server at this peer address asks to join.
+ * True if this server does not serve yet. */
+bool peers_note_joiner(struct peers *p, struct bytes peer);
+/* Appends the peer addresses, separated by commas, of the former members that must still show that
+ * they are empty. */
+void peers_put_awaited(const struct peers *p, struct buf *out);
+
 #endif

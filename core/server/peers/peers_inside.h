@@ -44,8 +44,9 @@ struct peers {
     uint64_t durable;
     char clients[NODES_MAX][ADDRESS_TEXT_MAX];
     uint64_t clients_version;
-    uint64_t long_ended_ms; /* of the last long loop iteration (busy_loops.h) */
-    peer_note_fn on_note;   /* may be NULL */
+    uint64_t long_ended_ms;          /* of the last long loop iteration (busy_loops.h) */
+    struct rival_check *rival_check; /* NULL unless this server was restored or recovered */
+    peer_note_fn on_note;            /* may be NULL */
     void *note_ctx;
 };
 

@@ -9,6 +9,7 @@
 #include "core/server/peers/peers_inside.h"
 #include "core/server/setup/config_keys.h"
 #include "core/server/setup/datadir.h"
+#include "core/server/setup/exposed.h"
 #include "core/server/setup/lineage.h"
 #include "core/server/setup/markers.h"
 
@@ -27,6 +28,7 @@ struct target {
     struct link *link, *announcer;
     struct peer_lasting rival; /* its responses as a server of another restored cluster */
     bool known;                /* it has responded, or nothing listens there */
+    bool is_awaited;           /* it may have writes that this server lacks */
     uint64_t old_ms; /* when it last responded as a member of the old cluster; 0: never */
 };
 
@@ -38,6 +40,7 @@ struct rival_check {
     struct target targets[NODES_MAX]; /* by id - 1 */
     struct wire_hello response;       /* that came with the latest refusal; or zeroed */
     uint64_t began_ms, log_due_ms;
+    unsigned former_count; /* the size of the old cluster; 0: unknown */
     bool majority_lost;
 };
 
@@ -74,17 +77,45 @@ static void add_targets(struct rival_check *c, const struct address list[NODES_M
     }
 }
 
+static void set_awaited(struct rival_check *c, const struct address *a, bool is_awaited)
+{
+    for (struct target *t = c->targets; t < c->targets + NODES_MAX; t++) {
+        if (address_given(a) && address_equal(&t->address, a)) t->is_awaited = is_awaited;
+    }
+}
+
+static void add_former(struct rival_check *c, const struct config *former)
+{
+    const struct identity *i = identity_of(c);
+    const bool awaits_all = i->unconfirmed && marker_exists(i->folder, MARKER_AWAITS_ALL);
+
+    add_targets(c, former->members);
+    c->former_count = former->members_count;
+    for (unsigned n = 0; n < NODES_MAX; n++)
+        set_awaited(c, &former->members[n], awaits_all);
+}
+
+static bool is_trial(const struct peers *p)
+{
+    const struct config *own = p->config.config;
+
+    return config_is_for_development(own) ||
+           !(p->listening || address_is_exposed(&own->client) ||
+             address_is_exposed(&own->zookeeper));
+}
+
 static void find_targets(struct rival_check *c)
 {
     const struct identity *i = identity_of(c);
     struct config *former = mem_zalloc(sizeof *former);
     struct buf text = { 0 };
 
-    add_targets(c, c->peers->config.config->places);
-    if (marker_read(i->folder, i->unconfirmed ? MARKER_UNCONFIRMED : MARKER_FORMER,
+    if (c->peers->listening) add_targets(c, c->peers->config.config->places);
+    if (!is_trial(c->peers) &&
+        marker_read(i->folder, i->unconfirmed ? MARKER_UNCONFIRMED : MARKER_FORMER,
                     &text) &&
         config_members_parse(former, (const char *) text.ptr))
-        add_targets(c, former->members);
+        add_former(c, former);
     buf_fini(&text);
     free(former);
 }
@@ -159,12 +190,37 @@ static void on_refused(void *ctx, uint32_t node, int code, uint32_t number)
     c->response = (struct wire_hello){ 0 };
     if (theirs.incarnation == 0 || c->peers->config.config->force_new_cluster) return;
     t->known = true;
+    if (!theirs.joined) t->is_awaited = false;
     if (!theirs.joined || theirs.founding == identity_of(c)->founding) return;
     if (identity_outlives(identity_of(c), theirs.founding))
         t->old_ms = uv_now(c->context.loop);
     else if (identity_of(c)->unconfirmed) exit_for_rival(c, t);
     else if (lineage_has_successor(c->peers->context.lineage, theirs.founding))
         meet_rival(c, t, theirs.founding);
+}
+
+bool peers_note_joiner(struct peers *p, struct bytes peer)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct address a;
+
+    if (p->rival_check == NULL || !p->config.identity->awaits_check) return false;
+    snprintf(text, sizeof text, "%.*s", (int) peer.len, (const char *) peer.ptr);
+    if (address_parse(text, &a) == 0) set_awaited(p->rival_check, &a, false);
+    return true;
+}
+
+void peers_put_awaited(const struct peers *p, struct buf *out)
+{
+    const struct rival_check *c = p->rival_check;
+    char text[ADDRESS_TEXT_MAX];
+
+    if (c == NULL || !p->config.identity->awaits_check) return;
+    for (const struct target *t = c->targets; t < c->targets + NODES_MAX; t++) {
+        if (!t->is_awaited) continue;
+        address_format(&t->address, text);
+        buf_printf(out, "%s%s", out->len > 0 ? ", " : "", text);
+    }
 }
 
 /* --- the decision --- */
@@ -183,6 +239,21 @@ static void log_waiting(struct rival_check *c, const char *cause)
         cause);
 }
 
+static bool awaits_members(struct rival_check *c)
+{
+    struct buf cause = { 0 };
+
+    peers_put_awaited(c->peers, &cause);
+    if (cause.len == 0) return false;
+    buf_printf(&cause,
+               " may have newer writes. Start each of these servers with an empty data "
+               "directory, or restore again with --accept-loss%c",
+               0);
+    log_waiting(c, (const char *) cause.ptr);
+    buf_fini(&cause);
+    return true;
+}
+
 static bool may_serve(struct rival_check *c)
 {
     const uint64_t now_ms = uv_now(c->context.loop);
@@ -197,12 +268,13 @@ static bool may_serve(struct rival_check *c)
     if (all > 1 && now_ms - c->began_ms < (known == all ? QUERY_MS : SILENT_MS))
         return false;
     if (!identity_of(c)->unconfirmed) return true;
-    if (2 * old > all) {
+    if (2 * old > (c->former_count > 0 ? c->former_count : all)) {
         log_waiting(
             c, "a majority of the old cluster is still running. Stop those servers. To "
                "keep the old cluster instead, run `tidelockd set-aside` here");
         return false;
     }
+    if (awaits_members(c)) return false;
     if (2 * known > all || c->majority_lost) return true;
     log_waiting(c,
                 "most of the other members' machines cannot be reached, and may have been "
@@ -309,12 +381,13 @@ struct rival_check *rival_check_start(struct peers *p)
     struct rival_check *c = mem_zalloc(sizeof *c);
 
     c->peers = p;
+    p->rival_check = c;
     uv_update_time(p->config.loop); /* opening the log may have taken seconds */
     c->began_ms = uv_now(p->config.loop);
     c->majority_lost = marker_exists(identity_of(c)->folder, MARKER_MAJORITY_LOST);
     init_context(c);
     init_announcing(c);
-    if (p->listening) find_targets(c);
+    find_targets(c);
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
         struct target *t = &c->targets[id - 1];
 

@@ -7,9 +7,14 @@
  *     result                                      action
  *     a server belongs to a third cluster         record that, and exit
  *     a majority still runs the old cluster       wait
+ *     a former member is not known to be empty    wait, unless the operator has accepted a loss
  *     a majority is empty, stopped or old         serve
  *     otherwise                                   wait, unless the operator has declared
  *                                                 the majority lost
+ *
+ * A stopped server may have newer writes, and looks like a lost one. A member therefore counts as
+ * empty only if it responds without a cluster, or asks to join. Development servers, and those that
+ * no other machine can reach, are trials of a backup and ignore the former members.
  *
  * A server listens before it queries, so of two restored servers that can reach each other, at
  * least one finds the other and never serves. `force-new-cluster` skips the check.

@@ -18,18 +18,21 @@
 #include "core/base/os_file.h"
 #include "core/base/setting.h"
 #include "core/base/text.h"
+#include "core/health/revisions.h"
+#include "core/server/setup/boot_mounts.h"
 #include "core/tls/keys.h"
 
 enum {
     RETRY_S = 10,    /* after an error, whose cause may be outside the watched files */
     RECHECK_S = 600, /* a certificate expires without a change to its file */
     TEXT_BYTES_MAX = 1 << 20,
+    REVISION_BYTES_MAX = 256,
     EXIT_INVALID = 2,
 };
 
 static struct {
     char program[PATH_MAX], file[CONFIG_PATH_MAX], tls[CONFIG_PATH_MAX];
-    char sasl_users[CONFIG_PATH_MAX];
+    char sasl_users[CONFIG_PATH_MAX], data[CONFIG_PATH_MAX];
     char **words;                       /* NULL: no thread runs */
     uint64_t files_hash, settings_hash; /* at the start */
     pthread_t thread;
@@ -38,6 +41,7 @@ static struct {
     bool stops;
     uint32_t faults;
     char error[FACTS_TEXT_MAX];
+    char revision[REVISION_BYTES_MAX];
 } check = { .mutex = PTHREAD_MUTEX_INITIALIZER, .stopped = PTHREAD_COND_INITIALIZER };
 
 /* --- the files --- */
@@ -170,6 +174,7 @@ static uint32_t check_host(void)
     if (!is_wanted(HOST_UNITS "/*.wants/tidelock*.service") ||
         is_masked(HOST_UNITS "/tidelockd.service"))
         faults |= BOOT_SERVER_DISABLED;
+    if (boot_mounts_lack(check.data)) faults |= BOOT_MOUNT_MISSING;
     /* A host that `deploy` did not install may have another scheduler. */
     if (access(HOST_SERVER_DROPIN, F_OK) == 0 &&
         (!is_wanted(HOST_UNITS "/*.wants/tidelock-backup.timer") ||
@@ -179,17 +184,31 @@ static uint32_t check_host(void)
     return faults;
 }
 
+static void read_revision(char word[REVISION_BYTES_MAX])
+{
+    const int fd = strcmp(check.file, HOST_CONFIG) == 0
+                       ? open(HOST_REVISION, O_RDONLY | O_CLOEXEC)
+                       : -1;
+    const ssize_t len = fd < 0 ? 0 : read(fd, word, REVISION_BYTES_MAX - 1);
+
+    word[len > 0 ? len : 0] = '\0';
+    if (fd >= 0) close(fd);
+}
+
 /* --- the thread --- */
 
 /* Then waits for a second. Returns false if the thread must end. */
 static bool publish(uint32_t faults, const char error[FACTS_TEXT_MAX])
 {
+    char revision[REVISION_BYTES_MAX];
     struct timespec until;
 
+    read_revision(revision);
     clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec++;
     pthread_mutex_lock(&check.mutex);
     check.faults = faults;
+    strcpy(check.revision, revision);
     memcpy(check.error, error, sizeof check.error);
     if (!check.stops)
         pthread_cond_clockwait(&check.stopped, &check.mutex, CLOCK_MONOTONIC, &until);
@@ -234,6 +253,7 @@ void boot_check_start(const struct config *c, int argc, char **argv)
         readlink("/proc/self/exe", check.program, sizeof check.program - 1) <= 0)
         return;
     memcpy(check.file, c->file, sizeof check.file);
+    memcpy(check.data, c->data, sizeof check.data);
     memcpy(check.tls, c->tls, sizeof check.tls);
     memcpy(check.sasl_users, c->zookeeper_sasl_users, sizeof check.sasl_users);
     check.files_hash = hash_files();
@@ -263,10 +283,11 @@ void boot_check_stop(void)
     check.words = NULL;
 }
 
-void boot_check_read(struct server_facts *f)
+void boot_check_read(struct server_facts *f, struct bytes revisions)
 {
     pthread_mutex_lock(&check.mutex);
     f->boot_faults = check.faults;
+    f->bundle_outdated = revision_is_outdated(bytes_str(check.revision), revisions);
     memcpy(f->start_error, check.error, sizeof f->start_error);
     pthread_mutex_unlock(&check.mutex);
 }

@@ -13,7 +13,8 @@
 void boot_check_start(const struct config *c, int argc, char **argv);
 void boot_check_stop(void);
 
-/* Sets `start_error` and `boot_faults`. Any thread may call it, also without a running check. */
-void boot_check_read(struct server_facts *f);
+/* Sets `start_error`, `boot_faults` and, from the list `revisions`, `bundle_outdated`. Any thread may
+ * call it, also without a running check. */
+void boot_check_read(struct server_facts *f, struct bytes revisions);
 
 #endif

@@ -122,7 +122,9 @@ static int write_as(const struct identity *i, const char *name, char *why)
 
 static int identity_write(const struct identity *i, char *why)
 {
-    return write_as(i, "identity", why);
+    const int code = write_as(i, "identity", why);
+
+    return code == 0 && i->joined ? marker_remove(i->folder, HOST_MAY_CREATE, why) : code;
 }
 
 /* --- reading --- */

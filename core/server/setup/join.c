@@ -342,7 +342,9 @@ static void on_status(void *ctx, int code, const char *message,
         return;
     }
     a->lost_presence = presence_of(result, a->config->id_found);
-    ask(a, METHOD_MEMBER_LIST, 0, 0, on_list);
+    /* A restored server has no quorum until its former members have asked to join (rival_check.h). */
+    if (rpc_bytes(rpc_member(result, "awaited")).len > 0) ask_to_join(a, 0);
+    else ask(a, METHOD_MEMBER_LIST, 0, 0, on_list);
 }
 
 /* --- attempts --- */

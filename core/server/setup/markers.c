@@ -71,5 +71,6 @@ int marker_confirm(const char *folder, char why[CONFIG_WHY_MAX])
     int code = marker_remove(folder, MARKER_RIVAL, why);
 
     if (code == 0) code = marker_rename(folder, MARKER_UNCONFIRMED, MARKER_FORMER, why);
+    if (code == 0) code = marker_remove(folder, MARKER_AWAITS_ALL, why);
     return code == 0 ? marker_remove(folder, MARKER_MAJORITY_LOST, why) : code;
 }

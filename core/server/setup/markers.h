@@ -4,6 +4,7 @@
 #ifndef CORE_SERVER_SETUP_MARKERS_H
 #define CORE_SERVER_SETUP_MARKERS_H
 
+#include "core/base/host_paths.h"
 #include "core/server/setup/config.h"
 
 /* A restore, or a recovery from a copy, is filling the directory. No server starts from it,
@@ -18,11 +19,13 @@
 #define MARKER_FORMER "identity.former"
 /* The operator has declared that the former members are lost. Empty. */
 #define MARKER_MAJORITY_LOST "identity.majority-lost"
+/* The operator has accepted no loss, so every former member must show that it is empty. Empty. */
+#define MARKER_AWAITS_ALL "identity.awaits-all"
 /* The check found another cluster. Contains the address of its server. */
 #define MARKER_RIVAL "identity.rival"
 /* The cluster was restored or recovered without this server, which must not vote again even
  * if the new cluster is down. Empty. */
-#define MARKER_OBSOLETE "identity.obsolete"
+#define MARKER_OBSOLETE HOST_OBSOLETE
 #define MARKER_OBSOLETE_ADVICE                                                             \
     "To join the rebuilt cluster, run `tidelockd set-aside` on the stopped server, and "   \
     "start it again. Unless it uses `bootstrap = auto`, first replace `id` and `members` " \

@@ -85,11 +85,11 @@ groups:
           description: Free space on the disk, or enlarge it.
           runbook_url: docs/operations/alerts.md#tidelockdiskisfull
       - alert: TidelockDiskFillsUp
-        expr: predict_linear(tidelock_disk_free_bytes[6h], 4 * 86400) < 0
+        expr: predict_linear(tidelock_disk_free_bytes[6h], 4 * 86400) < 0 or tidelock_disk_low == 1
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: The disk of {{ $labels.instance }} will be full within four days at the current rate.
+          summary: The disk of {{ $labels.instance }} is nearly full, or will be full within four days at the current rate.
           description: Run `tidelock top --by paths` to find what grows, or enlarge the disk.
           runbook_url: docs/operations/alerts.md#tidelockdiskfillsup
       - alert: TidelockDiskIsSlow
@@ -170,6 +170,17 @@ groups:
           summary: The last {{ $value }} scheduled backups of {{ or $labels.tidelock_cluster $labels.job }} have failed or did not run.
           description: Read the log of tidelock-backup, and fix the error.
           runbook_url: docs/operations/alerts.md#tidelockbackupsarefailing
+      # The next backup repeats a failed rehearsal.
+      - alert: TidelockRehearsalFails
+        expr: >
+          max by (job, namespace, tidelock_cluster) (
+            tidelock_backup_rehearsal_failed * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) == 1
+        for: 90m
+        labels: { severity: ticket }
+        annotations:
+          summary: The off-site copy of {{ or $labels.tidelock_cluster $labels.job }} cannot be restored.
+          description: Run `tidelock backup rehearse` on a host, and fix the error.
+          runbook_url: docs/operations/alerts.md#tidelockrehearsalfails
       - alert: TidelockArchiveIsBehind
         expr: >
           min by (job, namespace, tidelock_cluster) (

@@ -118,6 +118,17 @@ def a_setting_of_a_host_overrides_that_of_the_cluster_and_keeps_the_key():
 
 
 @rule
+def only_a_change_to_a_host_raises_its_revision():
+    before = {host: int(setting(host, "revision").split("=")[1]) for host in ("db4", "db5")}
+    append("db4.conf", "audit = writes\n")
+    answers("deploy", "restore", "prod")
+    answers("deploy", "update", "prod")
+    same(setting("db5", "revision"), "db5=%d" % before["db5"], "the other host's revision")
+    assert int(setting("db4", "revision").split("=")[1]) > before["db4"]
+    assert setting("db4", "revision") in setting("db5", "revisions").split()
+
+
+@rule
 def an_invalid_setting_changes_no_bundle():
     good = read("prod/db5.conf")
     for line, part in (("upload = cat", "set all of"), ("backup-every = 7m", "must divide"),
@@ -164,7 +175,7 @@ def the_ca_is_replaced_once_until_the_old_one_is_dropped():
     shutil.copy("prod/ca.key", "old.key")
     answers("deploy", "ca", "prod")
     before = files()
-    same(cli("deploy", "ca", "prod")[0], OK, "the same command")
+    fails(CONFLICT, "still trusts the previous one", "deploy", "ca", "prod")
     same(files(), before, "the files")
     assert read("prod/ca.pem") in read("prod/db4.bundle") and read("prod/ca.pem") not in read(
         "old.key")
@@ -242,6 +253,30 @@ def a_host_is_known_by_the_addresses_in_its_settings():
         assert "0.0.0.0" not in (setting("10.0.0.1", "advertise-peer") or
                                  setting("10.0.0.1", "peer"))
         same(setting("10.0.0.1", "join"), "10.0.0.2:7500, c:7400", "join")
+
+
+def applied(*words, failing=""):
+    """The exit status of `deploy apply`, and the hosts that a stand-in for `ssh` was called for."""
+    with open("ssh", "w", encoding="utf-8") as file:
+        file.write('#!/bin/sh\necho "${1#root@}" >>calls; [ "$1" != "root@%s" ] || exit 255\n'
+                   % failing)
+    os.chmod("ssh", 0o755)
+    open("calls", "w", encoding="utf-8").close()
+    done = subprocess.run([TIDELOCK, "deploy", "apply", "prod", *words], capture_output=True,
+                          env={"PATH": os.getcwd()}, check=False)
+    return done.returncode, "".join(read("calls").split())
+
+
+@rule
+def apply_chooses_the_order_stops_at_a_failure_and_erases_only_named_hosts():
+    begin_again(*"abc")
+    same(applied(failing="b"), (3, "ab"), "an unreachable host")
+    answers("deploy", "replace", "prod", "a", "d")
+    same([applied(), applied("d", "a"), applied("d", "x")], [(OK, "dbc"), (OK, "da"), (4, "")],
+         "a replacement")
+    answers("deploy", "recover", "prod", "c")
+    same([applied(failing="b"), setting("c", "rebuild")], [(3, "cb"), "recover"], "unfinished")
+    same([applied(), setting("c", "rebuild")], [(OK, "cbdbcd"), ""], "a finished recovery")
 
 
 run()

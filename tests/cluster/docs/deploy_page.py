@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(HERE, "../../lib"))
 import machines  # noqa: E402
 from packaged_machines import Machine, Site  # noqa: E402
 from tidelock import BIN, begin, rule, run, same, wait_for  # noqa: E402
-from typed_manual import Operator, blocks, fails  # noqa: E402
+from typed_manual import Operator, blocks, by_hand, fails  # noqa: E402
 
 ROOT = os.path.join(HERE, "../../..")
 WHY = machines.missing()
@@ -26,7 +26,7 @@ if WHY:
 machines.enter()
 begin(900)
 
-CONFLICT, USAGE = 5, 2
+CONFLICT, UNREACHABLE, USAGE = 5, 3, 2
 FILES = "find /etc/tidelock /etc/systemd/system/tidelock* -type f -printf '%p %i %T@\\n' | sort"
 RCLONE = """#!/bin/sh -e
 test -r "$2"; name=/archive/offsite/${4#*/}
@@ -50,11 +50,13 @@ subprocess.run([sys.executable, "-B", ROOT + "/cli/packaging/release/pack.py", "
                stdout=subprocess.DEVNULL)
 
 STEPS = blocks("deploy.md", "Set up three hosts")[0].splitlines()
-UNPACK, PREPARE, COPY, INSTALL, DOCTOR = STEPS[0], STEPS[1], STEPS[2:5], STEPS[5:8], STEPS[8]
+UNPACK, PREPARE, APPLY, DOCTOR = STEPS
+COPY, INSTALL, UPDATE = map(list, zip(*map(by_hand, (1, 2, 3))))
+UPDATE.insert(0, blocks("deploy.md", "Install one bundle")[0].splitlines()[0])
+RESTORE = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
 TIDELOCK = PREPARE.split()[0]
 INSTALLER = INSTALL[0].split()[2]
 ADMIN = "export TIDELOCK_ACCESS=prod/admin.access\n"
-UPDATE = blocks("deploy.md", "Change a setting")[0].splitlines()
 DIRECTORY = "/var/lib/tidelock-backup"
 
 
@@ -72,8 +74,8 @@ def wait_for_voters(count):
 
 
 @rule
-def the_page_has_at_most_ten_simple_commands():
-    assert len(STEPS) <= 10 and not re.search(r"[;&|]", "".join(STEPS)), STEPS
+def the_page_has_at_most_four_simple_commands():
+    assert len(STEPS) <= 4 and not re.search(r"[;&|]", "".join(STEPS)), STEPS
     same(DOCTOR, STEPS[-1], "the last command")
 
 
@@ -131,13 +133,15 @@ def an_interrupted_installation_is_completed_by_repeating_it():
                 "systemctl start tidelockd; ! systemctl is-active tidelockd")
     assert "10.0.0.3" in type_line(INSTALL[1])
     same(hosts[2].do("ls /etc/tidelock").split(),
-         ["backup.conf", "deploy.env", "server.pem", "tidelockd.conf"], "the files")
+         ["backup.conf", "deploy.env", "revision", "server.pem", "tidelockd.conf"], "the files")
 
 
 @rule
 def the_last_host_completes_the_cluster_without_a_restart():
     before = [server_process(hosts[number]) for number in (1, 2)]
     assert "the cluster is ready" in type_line(INSTALL[2])
+    doctor_reports("server 1 has its data on a disk that is not mounted when its host boots")
+    hosts[1].do("echo 'disk /var/lib/tidelock/ tmpfs defaults' >>/etc/fstab")
     check_doctor(DOCTOR)
     same([server_process(hosts[number]) for number in (1, 2)], before, "the servers' processes")
     hosts[3].do("tidelock backup verify /var/lib/tidelock-backup/*.backup")
@@ -200,11 +204,34 @@ def a_changed_setting_restarts_only_the_servers_that_read_it():
     operator.type(UPDATE[:2])
     fails(hosts[2], "systemctl start tidelock-backup || ! echo not uploaded", 1, "not uploaded")
     doctor_reports("later run failed")
-    operator.type(UPDATE[2:])
+    doctor_reports("server 3 has an outdated bundle")
+    for number in 1, 2:  # one has the later bundle, and the other only has the cluster's record
+        fails(hosts[number], "tidelock deploy install 10.0.0.?.bundle", CONFLICT, "is outdated")
+    operator.type(blocks("deploy.md", "Change a setting")[0])
     same([old == server_process(host) for old, host in zip(before, hosts.values())],
          [False, True, True], "which servers kept running")
     own.do("cp -r prod founding; ls /archive/offsite/prod-*.backup.age")
     check_doctor()
+
+
+@rule
+def an_off_site_copy_that_cannot_be_restored_is_reported_until_it_can():
+    job = "systemctl start tidelock-backup"
+    hosts[2].do("sed -i 's/age -d/age -d -x/' /etc/tidelock/backup.conf; " + job)
+    doctor_reports("the off-site copy could not be")
+    fails(hosts[2], "tidelock backup rehearse", 1, "the `download` command exited")
+    hosts[2].do("sed -i 's/age -d -x/age -d/' /etc/tidelock/backup.conf; " + job)
+    assert "can be restored" in hosts[2].do("tidelock backup rehearse")
+    same(hosts[2].do("ls /var/tmp | grep rehearsal || true"), "", "the scratch directories")
+    check_doctor()
+
+
+@rule
+def the_archive_is_uploaded_without_a_backup_job():
+    zxid = json.loads(hosts[1].do("tidelock create /uploaded -o json"))["zxid"]
+    hosts[1].do("tidelock restart")  # writes the archive now instead of within a minute
+    wait_for(lambda: any(int(found) >= zxid for found in re.findall(
+        r"zxid: (\d+)", hosts[3].run("tidelock backup rehearse")[1])), "it has the write", 60)
 
 
 @rule
@@ -255,7 +282,7 @@ def a_bundle_of_another_cluster_is_refused():
 def a_new_program_is_installed_with_a_restart():
     before = server_process(hosts[1])
     hosts[1].do("cd /usr/local/bin; cp tidelockd old; echo >>old; mv old tidelockd")
-    operator.type(blocks("upgrading.md", "Upgrade a cluster")[0])
+    operator.type([blocks("upgrading.md", "Upgrade a cluster")[0] + " 10.0.0.1", COPY[0]])
     assert server_process(hosts[1]) != before
 
 
@@ -303,7 +330,7 @@ def a_new_host_restores_a_subtree_and_a_user_from_the_uploads():
     own.do(ADMIN + "tidelock delete /apps/web --recursive; tidelock user remove web")
     hosts[1].do("tidelock restart; systemctl start tidelock-backup")  # a restart writes the archive
     hosts[4].do("systemctl stop tidelockd; rm -f /var/lib/tidelock-*/*.archive %s/*" % DIRECTORY)
-    hosts[4].do("systemctl start tidelockd; scp root@10.0.0.50:/root/work/prod/backup.key /root")
+    hosts[4].do("systemctl start tidelockd")
     wait_for(lambda: hosts[4].run("tidelock get /")[0] == 0, "the server is back", 60)
     listing, subtree = blocks("backup-restore.md", "Restore a subtree")[0].splitlines()
     assert "off site only" in hosts[4].do(listing)
@@ -350,7 +377,7 @@ def a_removed_host_is_erased_and_can_be_added_again():
     hosts[4].do("! systemctl is-enabled tidelockd || exit; ! ls -d /etc/tidelock /var/lib/tidelock*"
                 " | grep ^/")
     operator.type(blocks("membership.md", "Add a server")[0])
-    fails(*operator.remote(erase.replace("prod/10.0.0.4.bundle", "eraser")), CONFLICT,
+    fails(*operator.remote("ssh root@10.0.0.4 tidelock deploy install - <eraser"), CONFLICT,
           "still a member")
 
 
@@ -384,6 +411,8 @@ def no_empty_cluster_is_created_beside_its_backups():
     hosts[1].do("systemctl start tidelock-backup; tidelock set /apps/web/colour archived")
     time.sleep(1)  # backups are named by the second
     hosts[1].do("tidelock restart; systemctl start tidelock-backup")
+    for host in hosts.values():  # so that the loss cuts off no upload
+        host.do("flock %s/upload-lock.part systemctl stop tidelock-upload" % DIRECTORY)
     own.do("rm $(ls /archive/offsite/*.backup.age | tail -1)")  # only the archive has the write
     lose_hosts(1, 2, 3)
     type_line(COPY[0].replace("prod/", "founding/"))
@@ -401,34 +430,44 @@ def a_truncated_upload_is_reported_with_the_previous_backup():
     previous = own.do("cd /archive/offsite; ls *.backup.age | tail -1").strip()
     truncated = "/archive/offsite/" + re.sub(r"-\d{4}", "-2099", previous, count=1)
     own.do("head -c 300 /archive/offsite/%s >%s" % (previous, truncated))
-    steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
-    operator.type(steps[:2])
-    fails(*operator.remote(steps[2]), 1, "`--from %s/%s`" % (DIRECTORY, previous[:-len(".age")]))
+    type_line(RESTORE[0])
+    fails(operator, RESTORE[1], 1, "`--from %s/%s`" % (DIRECTORY, previous[:-len(".age")]))
     own.do("rm " + truncated)
 
 
 @rule
 def a_restore_without_the_archive_needs_the_flag():
     own.do("mv /archive/offsite/*.archive.age /archive")
-    steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
-    operator.type(steps[:2])
-    fails(*operator.remote(steps[2]), 1, "pass --accept-loss")
+    fails(operator, RESTORE[1], 1, "pass --accept-loss")
     own.do("mv /archive/*.archive.age /archive/offsite")
 
 
 @rule
-def all_hosts_are_restored_from_the_uploads_in_six_commands():
-    steps = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
-    assert len(steps) <= 6, steps
-    operator.type(steps)
+def all_hosts_are_restored_from_the_uploads_in_three_commands():
+    assert len(RESTORE) <= 3, RESTORE
+    operator.type([RESTORE[0], "cp -r prod used", *RESTORE[1:]])
     same(own.do("tidelock get /apps/web/colour --access web.access").strip(), "archived", "data")
-    own.do(ADMIN + "tidelock set /apps/web/colour later")
-    operator.type(steps[1:])
-    same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "after a repetition")
+    own.do(ADMIN + "tidelock set /apps/web/colour later; ! grep ^rebuild prod/*.bundle")
+
+
+@rule
+def a_used_bundle_restores_nothing_even_if_only_the_backups_show_its_use():
+    lose_hosts(1)
+    stop_servers(2, 3)
+    type_line(COPY[0].replace("prod/", "used/"))
+    fails(*operator.remote(INSTALL[0]), UNREACHABLE, "is not done again")
+    for number in 2, 3:
+        hosts[number].do("systemctl start tidelockd")
+    wait_for(lambda: hosts[2].run("tidelock get /")[0] == 0, "the cluster is back", 60)
+    type_line(INSTALL[0])
+    same(hosts[1].do("tidelock get /apps/web/colour").strip(), "later", "the data")
 
 
 @rule
 def a_running_cluster_is_not_restored():
+    before = own.do("cksum prod/*.*")
+    fails(own, "tidelock deploy restore prod 10.0.0.4", CONFLICT, "the cluster is running")
+    same(own.do("cksum prod/*.*"), before, "the operator's files")
     own.do("tidelock deploy restore prod")  # with the flags of the last restore
     for line in UPDATE[1:3] * 2:
         fails(*operator.remote(line), CONFLICT, "a cluster that is running")
@@ -440,18 +479,27 @@ def a_lost_quorum_is_recovered_from_the_survivor():
     lose_hosts(2)
     hosts[3].do("systemctl stop tidelockd")  # it returns with its old data
     wait_for(lambda: hosts[1].run("tidelock get / --timeout 500ms")[0] == 7, "no quorum", 60)
-    recover = blocks("disaster-recovery.md", "Lost quorum")[0]
+    recover = blocks("disaster-recovery.md", "Lost quorum")[0].splitlines()[0]
     type_line(recover)
     fails(*operator.remote(UPDATE[1]), 1, "with --skip-ids N")
     hosts[1].do("! systemctl is-active tidelockd")
     assert "start this server" not in operator.type([recover + " --skip-ids 9", UPDATE[1]])
     doctor_reports("install its bundle")
-    operator.type([COPY[1], INSTALL[1], UPDATE[3], DOCTOR])
+    operator.type([COPY[1], INSTALL[1]])
+
+
+@rule
+def an_obsolete_host_joins_with_an_ordinary_bundle():
+    hosts[3].do("systemctl start tidelockd")
+    wait_for(lambda: "obsolete" in hosts[3].do("ls /var/lib/tidelock"), "it is obsolete", 60)
+    operator.type([UPDATE[0], UPDATE[3], DOCTOR])
     same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "the data")
 
 
 @rule
 def a_failed_restore_leaves_the_data_in_place():
+    for host in hosts.values():
+        host.do("systemctl stop tidelock-upload")
     stop_servers(1)
     own.do(ADMIN + "tidelock set /apps/web/colour newest")
     stop_servers(2, 3)
@@ -465,9 +513,11 @@ def a_failed_restore_leaves_the_data_in_place():
 @rule
 def a_host_with_later_writes_does_not_join_a_restored_cluster():
     """The first host was down during the last write."""
-    operator.type(["tidelock deploy restore prod --skip-ids 9", UPDATE[1]])
+    assert "may have writes" in operator.type(["tidelock deploy restore prod --skip-ids 9",
+                                               UPDATE[1]])
     recover = "tidelock deploy recover prod 10.0.0.2"
     fails(*operator.remote(UPDATE[2]), CONFLICT, "`%s`" % recover)
+    fails(hosts[1], "tidelock get /apps/web/colour --timeout 1s", 7, "")
     stop_servers(1)
     operator.type([recover + " --skip-ids 9", UPDATE[2], UPDATE[1], UPDATE[3]])
     same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "newest", "the data")
@@ -503,6 +553,18 @@ def a_shared_directory_is_not_taken_from_another_uid():
 
 
 @rule
+def an_emptied_host_creates_no_cluster_by_restarting():
+    hosts.pop(4).destroy()
+    hosts[4] = Machine(site, 4)
+    own.do("tidelock deploy new emptied 10.0.0.4")
+    type_line(APPLY.replace("prod", "emptied"))
+    hosts[4].do("systemctl stop tidelockd; rm -r /var/lib/tidelock /var/lib/tidelock.member\n"
+                "systemctl start tidelockd")
+    wait_for(lambda: hosts[4].read("/var/lib/tidelock/identity"), "the server starts", 60)
+    assert "joined = no" in hosts[4].read("/var/lib/tidelock/identity")
+
+
+@rule
 def a_single_host_restarts_while_its_replacement_is_missing_and_is_then_replaced():
     install = UPDATE[1].replace("prod/", "one/")
     for number in list(hosts):
@@ -530,7 +592,7 @@ def an_uploaded_archive_that_ends_before_the_backup_needs_no_flag():
     install = UPDATE[3].replace("prod/", "one/")
     hosts[3].do("systemctl stop tidelockd")  # writes the archive
     operator.type([install, "tidelock deploy restore one --force"])
-    hosts[3].do("systemctl stop tidelockd; rm /var/lib/tidelock-*/*.archive")
+    hosts[3].do("systemctl stop tidelock-upload tidelockd; rm /var/lib/tidelock-*/*.archive")
     output = type_line(install)
     assert "restored the cluster" in output and "--id" not in output, output
 
@@ -538,8 +600,8 @@ def an_uploaded_archive_that_ends_before_the_backup_needs_no_flag():
 @rule
 def the_first_host_discards_its_own_later_writes_only_if_the_operator_chooses_that():
     install = UPDATE[3].replace("prod/", "one/")
-    hosts[3].do("systemctl stop tidelockd; cp -a /var/lib/tidelock-archive /root/archive\n"
-                "systemctl start tidelockd")
+    hosts[3].do("systemctl stop tidelock-upload tidelockd; cp -a /var/lib/tidelock-archive "
+                "/root/archive; systemctl start tidelockd")
     wait_for(lambda: hosts[3].run("tidelock get /")[0] == 0, "the server is back", 60)
     hosts[3].do("tidelock create /unarchived; systemctl stop tidelockd\n"
                 "rm /var/lib/tidelock-archive/*; cp -a /root/archive/* /var/lib/tidelock-archive")

@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(HERE, "../../lib"))
 import machines  # noqa: E402
 from packaged_machines import Machine, Site  # noqa: E402
 from tidelock import BIN, begin, make_folder, rule, run, same, wait_for  # noqa: E402
-from typed_manual import Operator, blocks, fails  # noqa: E402
+from typed_manual import Operator, blocks, by_hand, fails  # noqa: E402
 
 ROOT = os.path.join(HERE, "../../..")
 WHY = machines.missing() or ("" if shutil.which("dh") else "it needs: sh .ci/packages package")
@@ -66,8 +66,7 @@ def add_hosts(*numbers):
 
 
 def install(number):
-    line = blocks("deploy.md", "Change a setting")[0].splitlines()[1]
-    return line.replace("10.0.0.1", "10.0.0.%d" % number)
+    return by_hand(number)[2]
 
 
 def tokens():
@@ -106,7 +105,7 @@ def the_packages_are_installed_and_the_cluster_starts():
     own.do("apt install ./tidelock_*.deb\n"
            "tidelock deploy new prod 10.0.0.1 10.0.0.2 10.0.0.3 --shared /backup\n"
            "echo 'names = db1.example' >>prod/10.0.0.1.conf; tidelock deploy update prod")
-    operator.type(map(install, hosts))
+    operator.type("tidelock deploy apply prod")
     operator.check_doctor()
     own.do("export TIDELOCK_ACCESS=prod/admin.access\n" + blocks("security.md", "Create users")[0])
     own.do(WEB + "tidelock create /apps/web/colour blue --parents")
@@ -135,11 +134,11 @@ def reinstalling_the_package_restarts_the_server_and_the_timer():
 @rule
 def a_machine_is_replaced():
     add_hosts(4)
-    replace, _, _, erase = blocks("membership.md", "Replace a machine")[0].splitlines()
+    replace, apply = blocks("membership.md", "Replace a machine")[0].splitlines()
     operator.type([replace, replace])
-    fails(*operator.remote(erase), CONFLICT, "still a member")
+    fails(*operator.remote(install(2)), CONFLICT, "still a member")
     before = backups()
-    operator.type([install(4), install(4), erase])
+    operator.type([install(4), apply.split("/")[-1]])
     assert hosts[2].run("systemctl is-enabled tidelockd")[0] != 0
     assert set(before) <= set(backups()), "shared backups were erased"
     hosts.pop(2).destroy()
@@ -159,15 +158,27 @@ def a_host_keeps_its_certificate_until_all_trust_the_new_ca():
 
 
 @rule
-def the_ca_is_replaced_in_ten_commands():
-    steps = blocks("certificates.md", "Replace the CA")[0].replace("10.0.0.2", "10.0.0.4")
-    assert len(steps.splitlines()) <= 10, steps
-    operator.type(steps)
+def the_ca_is_replaced_in_five_commands():
+    steps = blocks("certificates.md", "Replace the CA")[0].splitlines()
+    assert len(steps) <= 5, steps
+    fails(own, steps[0], CONFLICT, "Finish that replacement")
+    operator.type(steps[1:])
     loaded = hosts[1].do("tidelock cert show")
     same((loaded.count("root CA"), "db1.example" in loaded), (3, True), loaded)
     status, output = own.run("tidelock get /apps/web/colour --access web.before")
     same((status != 0, "CA" in output), (True, True), output)
     fails(*operator.remote(install(1).replace("prod/", "before/")), CONFLICT, "outdated")
+    check_clients()
+
+
+@rule
+def a_lost_directory_is_created_again():
+    block = blocks("disaster-recovery.md", "The directory `prod` is lost")[0]
+    create, add_user = block.splitlines()
+    own.do("mv prod lost; " + create + "; cp lost/cluster.conf prod")
+    same(operator.run(add_user)[0], 0, add_user)
+    steps = blocks("certificates.md", "Replace the CA")[0].splitlines()
+    operator.type([steps[0], "cp lost/10.0.0.1.conf prod", *steps[1:]])
     check_clients()
 
 

@@ -128,7 +128,7 @@ def backups_are_encrypted_uploaded_and_restored_from_a_pipe() -> None:
         age -d -i backup.key manual.age | tidelock backup restore - /apps/web
         tidelock backup save --dir local --upload "$UPLOAD"
         age -d -i backup.key prod-*.backup.age | cmp - local/*.backup
-        age -d -i backup.key manual.age | tidelockd restore --from - --data trial
+        age -d -i backup.key manual.age | tidelockd restore --from - --data trial --skip-ids 0
         rm recipient
         ! tidelock backup save --dir local --upload "$UPLOAD" """
     done = subprocess.run(["bash", "-ec", script], env=env, text=True, check=False,

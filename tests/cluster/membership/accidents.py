@@ -165,7 +165,7 @@ def rebuilt_twice(how: str) -> Tuple[Host, Host]:
     for host in hosts:
         if how == "restore":
             host.run("set-aside")
-            host.run("restore", "--from", backup)
+            host.run("restore", "--from", backup, "--accept-loss")
         else:
             host.run("recover", "--i-lost-the-majority")
         host.start()

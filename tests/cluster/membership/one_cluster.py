@@ -20,7 +20,7 @@ def restored_everywhere():
     hosts.stop()
     for host in hosts:
         host.run("set-aside")
-        assert "one machine only" in host.run("restore", "--from", backup)
+        assert "one machine only" in host.run("restore", "--from", backup, "--accept-loss")
     return hosts
 
 
@@ -97,6 +97,39 @@ def a_restored_server_waits_while_most_other_machines_are_silent():
 
 
 @rule
+def a_restored_server_serves_only_after_every_former_member_has_returned_empty():
+    first, second, third = hosts = Hosts().start()
+    hosts.write()
+    backup = hosts.backup()
+    hosts.stop()
+    for host in first, second:
+        host.run("set-aside")
+    first.run("restore", "--from", backup)
+    second.configure(join=first.client)
+    for host in hosts:
+        host.start()
+    wait_for(lambda: first.status().get("awaited") == third.peer, "only the third is awaited")
+    first.wait_log("may have newer writes")
+    same(first.status()["leader"], 0, "the leader")
+    rejoin(hosts, third)
+
+
+@rule
+def a_restore_at_another_address_waits_while_the_old_cluster_runs():
+    old, spare = Hosts(2, 1)
+    old.start()
+    wait_voters(old)
+    old.tidelock("backup", "save", old.data + ".backup")
+    spare.configure(id=1)
+    spare.run("restore", "--from", old.data + ".backup", "--accept-loss")
+    spare.start()
+    spare.wait_log("the old cluster is still running")
+    same(spare.status()["leader"], 0, "the leader")
+    old.stop()
+    wait_voters(spare)
+
+
+@rule
 def a_recovery_beside_a_running_majority_neither_serves_nor_stops_it():
     hosts = Hosts().start()
     hosts.write()
@@ -119,7 +152,7 @@ def rebuilt_without_the_others(how):
     hosts.stop()
     if how == "restore":
         hosts[0].run("set-aside")
-        hosts[0].run("restore", "--from", backup)
+        hosts[0].run("restore", "--from", backup, "--accept-loss")
     else:
         hosts[0].run("recover", LOST)
     hosts[0].start()
@@ -237,7 +270,7 @@ def a_server_joins_a_restored_cluster_in_which_another_has_its_id():
     hosts.stop()
     for host in hosts:
         host.run("set-aside")
-    restored.run("restore", "--from", backup)
+    restored.run("restore", "--from", backup, "--accept-loss")
     restored.start()
     replacement.start()
     wait_voters(restored, replacement)

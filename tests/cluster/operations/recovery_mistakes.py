@@ -153,7 +153,7 @@ def a_backup_is_restored():
     hosts.stop()
     assert "tidelockd set-aside" in second.run("restore", "--from", backup, status=1)
     set_aside(second)
-    run_with_every_interruption(second, "emptied", "restore", "--from", backup)
+    run_with_every_interruption(second, "emptied", "restore", "--from", backup, "--accept-loss")
     assert "is not empty" in second.run("restore", "--from", backup, status=1)
     second.start()
     hosts.check_writes(second)

@@ -88,10 +88,9 @@ def an_altered_or_cut_backup_is_refused_with_the_place() -> None:
 
 
 def restored(name: str) -> Dict[str, object]:
-    """Starts a server from the restored data."""
+    """Starts a server from the restored data. Without peers, it may run beside the cluster."""
     address = "127.0.0.1:%d" % free_port()
-    flags = ["--data", os.path.join(folder, name), "--client", address, "--admin", "off",
-             "--peer", "127.0.0.1:%d" % free_port()]
+    flags = ["--data", os.path.join(folder, name), "--client", address, "--admin", "off"]
     done = subprocess.run([TIDELOCKD, "restore", "--from", FILE, *flags], capture_output=True,
                           text=True, check=False)
     same(done.returncode, 0, "exit status: " + done.stderr)

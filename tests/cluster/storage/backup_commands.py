@@ -382,7 +382,7 @@ def restore_takes_its_addresses_and_archive_from_the_configuration():
           "may be issued again: cannot read the archive %s/unused" % os.getcwd() in said),
          (OK, True, True, False, True), said)
     status, said = restored("r2")
-    same((status, "join it\nwarning: `id.next`" in said, "archive" in said),
+    same((status, said.endswith("join it\n"), "archive" in said),
          (OK, True, False), said)
     for target in ("--to-zxid=%d" % 2 ** 62, "--to-time=2099-01-01T00:00Z",
                    "--to-time=2099-01-01 00:00:00+01:00"):

@@ -178,7 +178,7 @@ def an_archive_restores_a_point_in_time() -> None:
 
 @rule
 def it_is_restored_at_other_addresses_with_the_whole_archive() -> None:
-    restore(RESTORE, b"mistake")
+    restore(RESTORE + " --accept-loss", b"mistake")  # the former addresses never respond
 
 
 @rule

@@ -52,7 +52,7 @@ def start():
 
 
 def restore_command(*flags):
-    return [TIDELOCKD, "restore", "--from", BACKUP, *FLAGS, *flags]
+    return [TIDELOCKD, "restore", "--from", BACKUP, *FLAGS, "--skip-ids", "0", *flags]
 
 
 def restore(*flags, archive=folder + "/original"):
@@ -173,15 +173,18 @@ def a_deleted_id_sequence_returns_only_above_its_last_number():
 
 
 @rule
-def a_restore_and_a_recovery_skip_the_ids_of_lost_writes_or_name_that_step():
+def a_restore_and_a_recovery_skip_the_ids_of_lost_writes_or_change_nothing():
     last = next_id("/ids/old")
     do("backup", "save", BACKUP)
     same(restore("--skip-ids", "1000", archive=None), "")
     same(next_id("/ids/old"), last + 1001)
     stop()
+    identity = os.stat(DATA + "/identity").st_ino
     recover = [TIDELOCKD, "recover", "--data", DATA, "--i-lost-the-majority"]
     for command in ([TIDELOCKD, "restore", "--from", BACKUP, "--data", folder + "/plain"], recover):
-        assert "--skip-ids N" in subprocess.check_output(command, text=True)
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        same((done.returncode, "--skip-ids N" in done.stderr), (1, True), done.stderr)
+    same((os.listdir(folder + "/plain"), os.stat(DATA + "/identity").st_ino), ([], identity))
     assert "sequences: 2" in subprocess.check_output([*recover, "--skip-ids", "9000"], text=True)
     start()
     same(next_id("/ids/old"), last + 10002)
@@ -207,7 +210,8 @@ def a_cluster_that_was_closed_later_stays_closed():
     stop()
     trial = ("--data", folder + "/trial")
     subprocess.run([TIDELOCKD, "restore", "--from", BACKUP, "--archive", ARCHIVE, *trial,
-                    "--to-zxid", str(zxid)], check=True, stdout=subprocess.DEVNULL)
+                    "--to-zxid", str(zxid), "--skip-ids", "0"], check=True,
+                   stdout=subprocess.DEVNULL)
     server = Server("--id", "1", *trial, "--client", cluster.addresses[0], "--admin", "off")
     assert server.process.wait(20) != 0 and "closed" in server.text(), server.text()
 

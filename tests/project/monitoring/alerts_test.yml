@@ -91,7 +91,7 @@ tests:
         alertname: TidelockDiskFillsUp
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "The disk of a will be full within four days at the current rate." }
+            exp_annotations: { summary: "The disk of a is nearly full, or will be full within four days at the current rate." }
 
   - name: leaders change, and a loop stalls
     interval: 1m
@@ -178,6 +178,24 @@ tests:
             exp_annotations: { summary: "The last 2 scheduled backups of missed have failed or did not run." }
           - exp_labels: { severity: ticket, job: failed }
             exp_annotations: { summary: "The last 2 scheduled backups of failed have failed or did not run." }
+
+  - name: a failed rehearsal and a nearly full disk
+    interval: 1m
+    input_series:
+      - { series: 'tidelock_backup_rehearsal_failed{job="failed", instance="a"}', values: "1x100" }
+      - { series: 'tidelock_backup_rehearsal_failed{job="repaired", instance="b"}', values: "1x60 0x40" }
+      - { series: 'tidelock_disk_low{job="failed", instance="a"}', values: "1x100" }
+    alert_rule_test:
+      - eval_time: 95m
+        alertname: TidelockRehearsalFails
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: failed }
+            exp_annotations: { summary: "The off-site copy of failed cannot be restored." }
+      - eval_time: 95m
+        alertname: TidelockDiskFillsUp
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: failed, instance: a }
+            exp_annotations: { summary: "The disk of a is nearly full, or will be full within four days at the current rate." }
 
   - name: an archive that nobody could write to, and one that a single server cannot reach
     interval: 1m

@@ -1,6 +1,7 @@
 /* t_health_checks.c -- which facts about a cluster are reported as problems. */
 #include "core/base/rng.h"
 #include "core/health/checks.h"
+#include "core/health/revisions.h"
 #include "tests/lib/tap.h"
 
 #define HOUR_MS UINT64_C(3600000)
@@ -254,6 +255,35 @@ static void what_a_reboot_would_break_is_reported_and_reaches_other_servers(void
     buf_fini(&out);
 }
 
+static void a_low_disk_an_outdated_bundle_and_a_failed_rehearsal_reach_other_servers(void)
+{
+    static const char *const checks[] = { "disk", "bundle", "rehearsal" };
+
+    for (size_t i = 0; i < 3; i++) {
+        struct buf out = { 0 };
+
+        make_healthy();
+        servers[0].disk_low = i == 0;
+        servers[0].bundle_outdated = i == 1;
+        servers[0].rehearsal_failed = i == 2;
+        server_facts_put(&out, &servers[0]);
+        OK(server_facts_read(buf_bytes(&out), &servers[0]));
+        for (size_t n = 0; n < 3; n++)
+            IS(level_of(checks[n]), n == i ? FINDING_WARN : NONE);
+        buf_fini(&out);
+    }
+}
+
+static void only_a_later_revision_of_the_same_host_outdates_a_bundle(void)
+{
+    const struct bytes lists = BYTES_LIT("db1=9 db10=30 db1=10 ");
+
+    OK(revision_is_outdated(BYTES_LIT("db1=9"), lists));
+    OK(!revision_is_outdated(BYTES_LIT("db1=10"), lists));
+    OK(!revision_is_outdated(BYTES_LIT("db2=1"), lists));
+    OK(!revision_is_outdated(BYTES_LIT(""), lists));
+}
+
 int main(void)
 {
     TEST(a_healthy_cluster_has_no_problem);
@@ -270,5 +300,7 @@ int main(void)
     TEST(damaged_facts_are_rejected_or_can_be_checked);
     TEST(skipped_and_suspended_background_work_reach_other_servers);
     TEST(what_a_reboot_would_break_is_reported_and_reaches_other_servers);
+    TEST(a_low_disk_an_outdated_bundle_and_a_failed_rehearsal_reach_other_servers);
+    TEST(only_a_later_revision_of_the_same_host_outdates_a_bundle);
     return tap_done();
 }

@@ -399,7 +399,7 @@ static void put_failing_timers(const struct conn *c, struct buf *out)
     put_list(out, "failing_timers", &list);
 }
 
-enum { HEALTH_FIELDS = 15 };
+enum { HEALTH_FIELDS = 19 };
 
 static bool has_migrations(const struct service *s)
 {
@@ -407,6 +407,16 @@ static bool has_migrations(const struct service *s)
 
     return node_read(driver_view(s->driver), BYTES_LIT(SCRIPT_MIGRATIONS), &n) &&
            node_stat(&n).num_children > 0;
+}
+
+static void put_awaited(const struct service *s, struct buf *out)
+{
+    struct buf peers = { 0 };
+
+    peers_put_awaited(driver_peers(s->driver), &peers);
+    buf_put_u8(&peers, '\0');
+    put_str(out, "awaited", (const char *) peers.ptr);
+    buf_fini(&peers);
 }
 
 static void put_health(const struct conn *c, struct buf *out)
@@ -420,6 +430,10 @@ static void put_health(const struct conn *c, struct buf *out)
     put_uint(out, "backup_time_ms", facts.backup_time_ms);
     put_uint(out, "backup_period_s", facts.backup_period_s);
     put_uint(out, "backup_failures", facts.backup_failures);
+    put_bool(out, "rehearsal_failed", facts.rehearsal_failed);
+    put_bool(out, "disk_low", facts.disk_low);
+    put_bool(out, "bundle_outdated", facts.bundle_outdated);
+    put_awaited(s, out);
     put_uint(out, "boot_faults", facts.boot_faults);
     put_str(out, "start_error", facts.start_error);
     put_str(out, "archive_error", facts.archive_error);

@@ -87,6 +87,9 @@ static int read_join(struct rpc_values *v, const struct job *j, struct member_as
                               .client = v->MEMBER_JOIN.client.bytes };
     int code = read_number(v, &v->MEMBER_JOIN.number, m);
     if (code == 0) code = check_addresses(v, m);
+    if (code == 0 && peers_note_joiner(driver_peers(j->conn->service->driver), m->peer))
+        return requests_refuse(v, ERR_NO_QUORUM,
+                               "the restored server waits for the former members");
     if (code != 0 || !joins_too_old(v, j)) return code;
     return requests_refuse(v, ERR_OTHER_LEVEL, error_text(ERR_OTHER_LEVEL));
 }

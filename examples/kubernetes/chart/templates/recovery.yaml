@@ -48,7 +48,7 @@ data:
           containers:
             - name: recover
               {{- include "tidelock.container" . | nindent 14 }}
-              args: [recover, --data, /var/lib/tidelock, --i-lost-the-majority]
+              args: [recover, @FLAGS@ --data, /var/lib/tidelock, --i-lost-the-majority]
               volumeMounts:
                 - { name: data, mountPath: /var/lib/tidelock }
           volumes:
