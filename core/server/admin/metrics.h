@@ -147,6 +147,10 @@
       "Time between scheduled backups, from `backup save --every`. Absent if unknown.")    \
     M(GAUGE, backup_failures, "",                                                          \
       "Scheduled backups that have failed since the latest successful one.")               \
+    M(GAUGE, backup_rehearsal_failed, "",                                                  \
+      "1 if the latest attempt to download and restore the off-site copy has failed.")     \
+    M(GAUGE, disk_low, "",                                                                 \
+      "1 if less than 10% and less than 2 GiB of the data directory's disk are free.")     \
     M(GAUGE, reboot_unsafe, "",                                                            \
       "1 if a reboot would not bring back the server and its backups as they run now. "    \
       "`tidelock doctor` names the cause.")                                                \

@@ -230,6 +230,7 @@ static void put_backup(struct metrics_out *o, const struct admin *a)
 
     if (o->metric == METRIC_has_backup) put(o, backup.time_ms != 0);
     else if (o->metric == METRIC_backup_failures) put(o, backup.failures);
+    else if (o->metric == METRIC_backup_rehearsal_failed) put(o, backup.rehearsal_failed);
     else if (backup.time_ms == 0) return;
     else if (o->metric == METRIC_backup_bytes) put(o, backup.bytes);
     else if (o->metric == METRIC_backup_time_seconds) put(o, backup.time_ms / 1000);
@@ -488,7 +489,10 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_backup_bytes:
     case METRIC_backup_period_seconds:
     case METRIC_backup_failures:
+    case METRIC_backup_rehearsal_failed:
         return put_backup(o, a);
+    case METRIC_disk_low:
+        return put(o, own_facts(a->service).disk_low);
     case METRIC_archive_delay_seconds:
     case METRIC_archive_failing:
     case METRIC_archive_gap:
