@@ -7,6 +7,7 @@ machines.enter() first, so that nothing is visible outside the test.
 
 With TIDELOCK_TEST_SYSTEMD=1, each machine boots the real systemd instead, in a cgroup of its own.
 """
+import glob
 import os
 import shutil
 import subprocess
@@ -117,6 +118,19 @@ class Machine:
             os.chmod(self.root + "/usr/bin/systemctl", 0o755)
         write(self.root + "/usr/bin/scp", SCP, 0o755)
         write(self.root + "/usr/bin/sudo", machines.SUDO, 0o755)
+
+    def install(self, programs):
+        """Copies the programs in a directory and the units, which is quicker than a package."""
+        for name in ("tidelock", "tidelockd"):
+            shutil.copy(os.path.join(programs, name), self.root + "/usr/local/bin")
+        for kind in ("service.in", "timer"):
+            for path in glob.glob(HERE + "/../../cli/*/tidelock*." + kind):
+                with open(path, encoding="utf-8") as file:
+                    unit = file.read().replace("@CMAKE_INSTALL_FULL_BINDIR@", "/usr/local/bin")
+                name = os.path.basename(path).replace(".in", "")
+                write(self.root + "/usr/lib/systemd/system/" + name, unit)
+        self.do("useradd --system --uid 740 --user-group tidelock")
+        return self
 
     def start(self, script):
         """Starts a shell script as root in /root/work. It stops at the first failure."""
