@@ -1,4 +1,4 @@
-# Generated from the Helm chart by tests/kubernetes/generate.py (40c85f0923a4d4c9).
+# Generated from the Helm chart by tests/kubernetes/generate.py (4a4dc146f31b756b).
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -1,4 +1,4 @@
-# Generated from the Helm chart by tests/kubernetes/generate.py (62a509733523903c).
+# Generated from the Helm chart by tests/kubernetes/generate.py (cef196f50b10ed00).
 ---
 # Only servers may connect to the peer port. Clients authenticate, so their port is not restricted.
 apiVersion: networking.k8s.io/v1
@@ -130,7 +130,7 @@ data:
               image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
-              args: [recover, --data, /var/lib/tidelock, --i-lost-the-majority]
+              args: [recover, @FLAGS@ --data, /var/lib/tidelock, --i-lost-the-majority]
               volumeMounts:
                 - { name: data, mountPath: /var/lib/tidelock }
           volumes:
