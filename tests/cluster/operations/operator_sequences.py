@@ -9,6 +9,7 @@ SEED is the first seed, and SEQUENCES is the number of seeds.
 import json
 import os
 import random
+import re
 import sys
 import time
 
@@ -131,22 +132,52 @@ class Deployment:
             for number, names in self.serving().items():
                 same(self.acknowledged - names, set(), "the new writes that host %d lacks" % number)
 
+    def install_all(self, order):
+        """Returns the hosts that refused because they have later writes."""
+        ahead = []
+        for number in order:
+            status, output = self.hosts[number].run(self.installer(number, limit="10s"))
+            self.check()
+            if "has writes that the rebuilt cluster would lack" in output:
+                ahead.append(number)
+            if status != 0 and number == order[0]:
+                break
+        return ahead
+
+    def rebuild(self, how, first):
+        print("# final %s %d" % (how, first), flush=True)
+        order, addresses = self.hosts_from(first)
+        for number in order:
+            self.stop(number)
+        assert self.deploy("%s prod %s" % (how, addresses))
+        return self.install_all(order)
+
+    def applied(self, number):
+        def asked():
+            return re.search(r'"applied":(\d+)', self.hosts[number].run(
+                "tidelock status -o json --timeout 1s")[1])
+        self.start(number)
+        wait_for(asked, "the server answers")
+        return int(asked().group(1))
+
+    def is_back(self):
+        try:
+            wait_for(lambda: len(self.serving()) == 3, "all servers serve", 1)
+        except AssertionError:
+            return False
+        return True
+
     def repair(self):
-        """Installs the current bundles, or else recovers from a host that the others accept."""
-        for survivor in (None, *NUMBERS):
-            order, addresses = self.hosts_from(survivor or 1)
-            for number in order:
-                (self.stop if survivor else self.start)(number)
-            if survivor and not self.deploy("recover prod %s --force" % addresses):
-                continue
-            for number in order:
-                self.hosts[number].run(self.installer(number, limit="15s"))
-                self.check()
-            try:
-                return wait_for(lambda: len(self.serving()) == 3, "all servers serve", 3)
-            except AssertionError:
-                pass
-        raise AssertionError("no procedure brings the cluster back")
+        """A recovery accepts a loss, so it needs the survivor that the manual prescribes."""
+        for number in NUMBERS:
+            self.start(number)
+        for first in NUMBERS:
+            if self.is_back():
+                return
+            ahead = self.rebuild("restore", first)
+            if ahead:
+                self.rebuild("recover", max(ahead, key=self.applied))
+        assert self.is_back(), "no procedure brings the cluster back"
 
     def act(self):
         actions = [self.write, self.write, self.stop, self.start, self.start, self.back_up,
