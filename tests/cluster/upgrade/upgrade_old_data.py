@@ -95,7 +95,8 @@ def restore(cluster, *flags):
     cluster.prepare(cluster.dir, 1, cluster.flags)
     done = subprocess.run([TIDELOCKD, "restore", "--from", os.path.join(cluster.dir, "backup"),
                            "--id", "1", "--members", cluster.members, "--data", cluster.data(1),
-                           "--client", cluster.addresses[0], *flags], capture_output=True)
+                           "--client", cluster.addresses[0], "--accept-loss", *flags],
+                          capture_output=True)  # the backup's members had other addresses
     same(done.returncode, 0, "exit status of the restore: %r" % done.stderr)
     cluster.start_all(NEW)
     cluster.leader()
