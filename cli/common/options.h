@@ -129,7 +129,7 @@
     X(SINCE, "since", "ZXID", NUMBER, 1, INT64_MAX,                                         \
       "first replay the events after this transaction ID (zxid)")                                    \
     X(AT, "at", "ZXID|TIME", TEXT, 0, 0,                                                    \
-      "the state after this transaction, at a time (2026-01-31T14:04Z), or an age (10m)")         \
+      "the state after this transaction, at a time (2026-01-31T14:04Z), or an age (10m)")    \
     X(ONCE, "once", NULL, SWITCH, 0, 0, "exit after the first event")                       \
     X(VALUE, "value", NULL, SWITCH, 0, 0, "also print the new data")                        \
     X(EXEC, "exec", "CMD", TEXT, 0, 0, "run `sh -c CMD` for every event, one at a time")    \
@@ -242,9 +242,8 @@ enum flag {
 typedef unsigned __int128 flag_bits;
 #define FLAG_BIT(id) ((flag_bits) 1 << FLAG_##id)
 static_assert(FLAG_COUNT <= 128, "each has its bit");
-#define GLOBAL_FLAGS                                                                       \
-    (FLAG_BIT(SERVERS) | FLAG_BIT(ACCESS) | FLAG_BIT(TIMEOUT) | FLAG_BIT(OUTPUT) |         \
-     FLAG_BIT(HELP))
+#define GLOBAL_FLAGS                                                                        \
+    (FLAG_BIT(SERVERS) | FLAG_BIT(ACCESS) | FLAG_BIT(TIMEOUT) | FLAG_BIT(OUTPUT) | FLAG_BIT(HELP))
 
 enum { OPTIONS_WORDS_MAX = 64, OPTIONS_GUARDS_MAX = 64 };
 
@@ -256,9 +255,9 @@ struct options_guard {
 struct command_table;
 
 struct options {
-    const char *command;               /* for messages: "dev start" */
+    const char *command; /* for messages: "dev start" */
     const struct command_table *table; /* for those that tell of other commands */
-    const char *servers;               /* never NULL */
+    const char *servers; /* never NULL */
     uint32_t timeout_ms;
     bool json;
     flag_bits given; /* bits of the flags that were given */
@@ -269,7 +268,7 @@ struct options {
     struct options_guard guards[OPTIONS_GUARDS_MAX];
     size_t guards_count;
     bool is_unguarded; /* --guard none */
-    char **rest;       /* what follows "--", ended by NULL, for a command that takes it */
+    char **rest; /* what follows "--", ended by NULL, for a command that takes it */
 };
 
 /* The sections of `tidelock --help`, in the order in which they are printed. */

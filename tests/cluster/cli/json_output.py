@@ -15,7 +15,8 @@ from command import advice_in  # noqa: E402
 from tidelock import TIDELOCK, Cluster, begin, free_port, make_folder, rule, run, same  # noqa: E402
 
 # They act on installed hosts, which tests/lib/packaged_machines.py simulates.
-NEEDS_HOSTS = {"deploy install", "deploy remove"}
+NEEDS_HOSTS = {"deploy apply", "deploy install", "deploy remove", "backup rehearse",
+               "backup upload"}
 REPORTS_BY_STATUS = ("doctor", " diff ", "upgrade rollback")
 
 # A line that starts with `-` may print nothing. One with `~` runs until it has printed something.
