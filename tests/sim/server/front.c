@@ -332,9 +332,9 @@ const struct lua_host *driver_host(const struct driver *d)
     return NULL; /* no client asks for recipe.stats here */
 }
 
-void boot_check_read(struct server_facts *f)
+void boot_check_read(struct server_facts *f, struct bytes revisions)
 {
-    (void) f; /* a simulated server has no files */
+    (void) f, (void) revisions; /* a simulated server has no files */
 }
 
 uint64_t driver_boot(const struct driver *d)
@@ -369,6 +369,18 @@ const char *peers_client_address(const struct peers *p, uint32_t node)
 
     (void)p;
     return node <= SIM_NODES_MAX ? names[node - 1] : "";
+}
+
+/* A simulated server is never restored. */
+bool peers_note_joiner(struct peers *p, struct bytes peer)
+{
+    (void) p, (void) peer;
+    return false;
+}
+
+void peers_put_awaited(const struct peers *p, struct buf *out)
+{
+    (void) p, (void) out;
 }
 
 uint64_t peers_client_version(const struct peers *p)
