@@ -155,6 +155,9 @@ static void take_change(struct plan *p, const msgpack_object *entry, bool is_in_
     } else if (u->earlier_call_zxid == 0 && (has_recipe || !has_client)) {
         u->earlier_call_zxid = field_uint(entry, "zxid");
     }
+    u->has_returned |= entry_is(entry, "create") && !has_recipe;
+    u->is_missing |=
+        is_in_scope && entry_is(entry, "delete") && !has_recipe && !u->has_returned;
     plan_note_state(p, u, entry);
     if (is_in_scope && !u->is_complete) choose_change(p, u, entry);
     else if (u->is_chosen) u->is_complete = true;

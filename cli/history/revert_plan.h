@@ -60,6 +60,9 @@ struct undo {
     struct past_node target; /* before them */
     struct past_node
         deleted; /* before its latest change, if `target` is older and that deleted it */
+    bool has_returned; /* among the later changes is a creation that no recipe made */
+    bool
+        is_missing; /* deleted by hand, and not restored; a recipe may have reused the path */
     bool is_private;
     uint64_t sequence; /* the highest counter with which it was deleted */
 

@@ -184,8 +184,7 @@ static void sum_up(const struct undo *u)
     const uint64_t call_zxid =
         !is_deleted && may_be_called(u) ? u->latest.zxid : u->earlier_call_zxid;
 
-    if (root->kind == STATE_QUEUE && u->is_chosen && u->target.exists && !u->latest.exists)
-        root->state.has_deleted_items |= !u->latest.has_recipe;
+    root->state.has_deleted_items |= root->kind == STATE_QUEUE && u->is_missing;
     if (call_zxid > root->state.call_zxid) root->state.call_zxid = call_zxid;
     if (is_deleted && u->is_chosen &&
         (root->state.deletion_zxid == 0 || u->latest.zxid < root->state.deletion_zxid))
