@@ -143,6 +143,8 @@ static void write_behind(struct server *n)
 
 void node_chill(struct server *n, uint32_t read_us)
 {
+    /* A seek that cannot pause would break W3 on a cold disk, and a real one always can. */
+    if (read_us > 0 && n->cold.far.slice_us == 0) n->cold.far.slice_us = 1;
     write_behind(n);
     cold_disk_chill(&n->cold, read_us);
 }
