@@ -1,7 +1,10 @@
 #include "cli/backup/rehearse.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "cli/backup/writer.h"
@@ -12,6 +15,7 @@
 #include "core/archive/directory.h"
 #include "core/base/host_paths.h"
 #include "core/base/os_file.h"
+#include "core/health/checks.h"
 
 /* It runs like the operator's commands, which keeps the job's session and its time limit. */
 #define RESTORE                                                                            \
@@ -30,6 +34,31 @@ static bool has_archive(const struct offsite *s, const struct catalog_entry *bac
     return found;
 }
 
+/* The scratch directory may share the server's disk, which must not get nearly full. It takes the
+ * download, the archive and the restored state. The backup in `folder` gives their size, if it is there. */
+static int expect_room(const struct offsite *scratch, const struct offsite_run *t,
+                       const char *folder)
+{
+    enum { COPIES = 4 };
+    struct stat backup = { 0 };
+    struct statvfs disk;
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", folder, offsite_at(scratch, 0)->name);
+    (void) stat(path, &backup);
+    if (statvfs(scratch->backups, &disk) != 0) return 0;
+    const uint64_t share = (uint64_t) disk.f_blocks * disk.f_frsize / CHECK_DISK_LOW_SHARE;
+    const uint64_t most = (uint64_t) CHECK_DISK_LOW_GIB << 30;
+    const uint64_t needed =
+        (share < most ? share : most) + COPIES * (uint64_t) backup.st_size;
+
+    if ((uint64_t) disk.f_bavail * disk.f_frsize >= needed) return 0;
+    report_note(t->o->command,
+                "the rehearsal needs %" PRIu64 " MiB in %s: free some space, or set TMPDIR",
+                (needed >> 20) + 1, scratch->backups);
+    return CLI_FAILED;
+}
+
 static int restore_newest(const struct offsite *scratch, const struct offsite_run *t)
 {
     const char *name = offsite_at(scratch, 0)->name;
@@ -37,6 +66,7 @@ static int restore_newest(const struct offsite *scratch, const struct offsite_ru
     int status = offsite_download_backup(scratch, t, name);
     const struct catalog_entry backup = catalog_examine(scratch->backups, name);
 
+    if (status == 0) status = expect_room(scratch, t, scratch->backups);
     if (status == 0) status = offsite_download_archive(scratch, t, &backup);
     if (status != 0) return status;
     snprintf(path, sizeof path, "%s/%s", scratch->backups, name);
@@ -58,8 +88,9 @@ static int restore_in_scratch(const struct offsite *host, const struct offsite_r
     if (mkdtemp(scratch.backups) == NULL)
         return backup_report_error(t->o, scratch.backups, "create it");
     memcpy(scratch.archive, scratch.backups, sizeof scratch.archive);
-    const int status = restore_newest(&scratch, t);
+    int status = expect_room(&scratch, t, host->backups);
 
+    if (status == 0) status = restore_newest(&scratch, t);
     os_remove_tree(scratch.backups);
     return status;
 }

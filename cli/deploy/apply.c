@@ -17,7 +17,8 @@ enum { SSH_FAILED = 255 };
  * quoting. /tmp may be mounted with noexec, so the release goes to root's home directory. */
 #define SEND_BUNDLE "ssh \"root@$0\" \"tidelock deploy install - $2\" <\"$1/$0.bundle\""
 #define SEND_RELEASE                                                                       \
-    "cd \"$1\" && tar -c \"$0.bundle\" -C \"${3%/*}\" . | ssh \"root@$0\" "                \
+    "cd \"$1\" && tar -c \"$0.bundle\" -C \"${3%/*}\" install.sh bin lib share | ssh "     \
+    "\"root@$0\" "                                                                         \
     "\"sh -ec 'd=\\$(mktemp -d ./.tidelock-XXXXXX); trap \\\"rm -r \\$d\\\" EXIT; "        \
     "mkdir \\$d/r; tar -xo -C \\$d/r; \\$d/r/install.sh \\$d/r/$0.bundle $2'\""
 
@@ -74,10 +75,16 @@ static void put_flags(struct buf *flags, const struct options *o)
     buf_put_u8(flags, '\0');
 }
 
+/* NULL unless this program is in an unpacked release. Another install.sh must not run as root. */
+static const char *find_installer(void)
+{
+    if (program_beside("../share/doc/tidelock") == NULL) return NULL;
+    return program_beside("../install.sh");
+}
+
 static int install_on(const struct deploy_dir *d, const char *host)
 {
-    const char *installer =
-        bundle_has(d, host, "erase") ? NULL : program_beside("../install.sh");
+    const char *installer = bundle_has(d, host, "erase") ? NULL : find_installer();
     struct buf flags = { 0 };
 
     put_flags(&flags, d->o);

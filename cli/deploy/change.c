@@ -110,6 +110,35 @@ int command_deploy_update(const struct options *o)
     return status == CLI_OK ? print_all(o, NULL, NULL) : status;
 }
 
+static bool probe_host(const struct options *o, const char *host, struct probe *p)
+{
+    char address[SERVER_TEXT_MAX];
+    struct server server;
+
+    (void) as_administrator(o); /* for its credentials */
+    directory_client_of(&dir, host, address);
+    return server_parse(bytes_str(address), &server) &&
+           probe_ask(p, &server, PROBE_MS) == 0;
+}
+
+/* An installation succeeds while its server waits for other hosts. */
+static int expect_leader(const struct options *o)
+{
+    bool responds = false;
+    struct probe p;
+
+    for (size_t i = 0; i < dir.count; i++) {
+        if (!probe_host(o, dir.hosts[i], &p)) continue;
+        if (p.leader != 0) return CLI_OK;
+        responds = true;
+    }
+    if (!responds) return CLI_OK; /* this machine may reach only the port of ssh */
+    report_note(o->command,
+                "the bundles are installed, but the cluster does not serve: it waits "
+                "for the hosts that are named above");
+    return CLI_NO_QUORUM;
+}
+
 /* A restore or a recovery goes first. The bundles then lose that request, and get any later edits. */
 int command_deploy_apply(const struct options *o)
 {
@@ -120,6 +149,7 @@ int command_deploy_apply(const struct options *o)
     if (status == CLI_OK && (!rebuilds || o->words_count == 1)) {
         status = write_bundles();
         if (status == CLI_OK) status = apply_bundles(&dir);
+        if (status == CLI_OK && rebuilds) status = expect_leader(o);
     }
     return status == CLI_OK ? apply_print(&dir) : status;
 }
@@ -334,15 +364,9 @@ static bool is_listed(const struct options *o, const char *host)
 /* The bundle of a host that is dropped erases it. */
 static int expect_no_leader(const struct options *o, const char *host)
 {
-    char address[SERVER_TEXT_MAX];
-    struct server server;
     struct probe p;
 
-    (void) as_administrator(o); /* for its credentials */
-    directory_client_of(&dir, host, address);
-    if (!server_parse(bytes_str(address), &server) ||
-        probe_ask(&p, &server, PROBE_MS) != 0 || p.leader == 0)
-        return CLI_OK;
+    if (!probe_host(o, host, &p) || p.leader == 0) return CLI_OK;
     report_note(
         o->command,
         "the cluster is running on %s; nothing was changed. To test the backups, run "

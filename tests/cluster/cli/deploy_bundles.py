@@ -279,4 +279,25 @@ def apply_chooses_the_order_stops_at_a_failure_and_erases_only_named_hosts():
     same([applied(), setting("c", "rebuild")], [(OK, "cbdbcd"), ""], "a finished recovery")
 
 
+@rule
+def apply_sends_only_a_release_and_only_its_own_files():
+    def sent():
+        with open("ssh", "w", encoding="utf-8") as file:
+            file.write("#!/bin/sh\ncat >%s\n" % os.path.abspath("sent"))
+        os.chmod("ssh", 0o755)
+        subprocess.run(["home/bin/tidelock", "deploy", "apply", "prod", "a"], check=True,
+                       env={"PATH": os.getcwd() + ":/usr/bin:/bin"}, capture_output=True)
+        return subprocess.run(["tar", "-tf", "sent"], capture_output=True, text=True,
+                              check=False).stdout.split()
+
+    begin_again(*"abc")
+    for directory in "bin", "lib", "private":
+        os.makedirs("home/" + directory)
+    shutil.copy(TIDELOCK, "home/bin")
+    shutil.copy("/bin/true", "home/install.sh")
+    same(sent(), [], "the files beside an unrelated install.sh")
+    os.makedirs("home/share/doc/tidelock")
+    same({name.split("/")[0] for name in sent()}, {"a.bundle", "install.sh", "bin", "lib", "share"})
+
+
 run()
