@@ -52,7 +52,7 @@ struct scheduler {
     bool has_opened; /* since the last refill, although it may be closed again */
     uint64_t refills;
     uint64_t
-        new_accounts_bytes; /* changed by the accounts that are newer than the last refill */
+        new_accounts_bytes; /* spent of their balances by the accounts newer than the last refill */
 };
 
 /* --- accounts --- */
@@ -61,7 +61,7 @@ static struct account *account_new(struct scheduler *s, uint64_t id, uint64_t ha
 {
     struct account *a = mem_alloc(sizeof *a);
     const bool has_balance =
-        id <= ACCOUNT_SESSIONS || s->new_accounts_bytes < WRITE_BALANCE_BYTES;
+        id <= ACCOUNT_SESSIONS || s->new_accounts_bytes < NEW_ACCOUNTS_BYTES;
 
     *a = (struct account){ .id = id,
                            .balance_bytes = has_balance ? WRITE_BALANCE_BYTES : 0,
@@ -202,10 +202,11 @@ void scheduler_charge_bytes(struct scheduler *s, uint64_t bytes)
 {
     if (s->turn == NULL) return;
     struct account *a = s->turn->account;
-    const int64_t balance = balance_of(s, a) - (int64_t) bytes;
+    const int64_t before = balance_of(s, a), balance = before - (int64_t) bytes;
 
     a->balance_bytes = balance > -WRITE_DEBT_BYTES_MAX ? balance : -WRITE_DEBT_BYTES_MAX;
-    if (a->refills_at_creation == s->refills) s->new_accounts_bytes += bytes;
+    if (a->refills_at_creation == s->refills && before > 0)
+        s->new_accounts_bytes += balance > 0 ? bytes : (uint64_t) before;
 }
 
 static bool is_gated(const struct scheduler *s, enum loop_stage stage, struct account *a)

@@ -11,7 +11,7 @@
  * 4. While another user has work, a user or the background gets at most `user-work-percent` of the time.
  * 5. While the write gate is limited, the leader's stage serves only accounts with a positive balance of
  *    changed bytes, and the others wait in order. Each iteration refills the balances if the
- *    gate is open, or has opened since the last refill. New accounts share one balance until the next,
+ *    gate is open, or has opened since the last refill. New accounts share NEW_ACCOUNTS_BYTES until the next,
  *    or short connections could keep the gate from opening.
  *
  * Pure: the clock is injected. tuning.h has the constants. */

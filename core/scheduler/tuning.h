@@ -32,6 +32,9 @@ enum {
 
     /* What an account may change while the write gate is limited: about a thousand lock calls. */
     WRITE_BALANCE_BYTES = 2 << 20,
+    /* Once new accounts have spent this much, further ones start with no balance. A few heavy
+     * newcomers thus delay no light one. */
+    NEW_ACCOUNTS_BYTES = 4 * WRITE_BALANCE_BYTES,
     /* A changed cell counts as this much more, because even a small one takes microseconds to apply. */
     WRITE_CELL_BYTES = 512,
     /* The most that an account can owe at the gate: one transaction of the largest size. */

@@ -37,7 +37,8 @@ static struct {
 
 static void clock_tick(int64_t ms)
 {
-    atomic_fetch_add_explicit(&cpu.clock.cpu_ms, (uint32_t) (ms < TICK_MS_MAX ? ms : TICK_MS_MAX),
+    atomic_fetch_add_explicit(&cpu.clock.cpu_ms,
+                              (uint32_t) (ms < TICK_MS_MAX ? ms : TICK_MS_MAX),
                               memory_order_relaxed);
     preempt_poll(TICK_MS_CPU * 1000000);
 }

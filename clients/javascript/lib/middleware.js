@@ -28,12 +28,12 @@ function responded (response, lock, grace) {
     let isPiped = false
     const takeAway = () => resolve(lock[interrupt](createError('cancelled', 'the web client has disconnected')))
     response.end = function (...args) {
-      const isFalseSuccess = lock.loss && this.statusCode < 400
+      const isFalseSuccess = lock.loss && response.statusCode < 400
       resolve()
       if (!isFalseSuccess) return end.apply(this, args)
-      if (this.headersSent) return this.destroy()
-      for (const name of this.getHeaderNames().filter(name => /^(content-|etag$)/.test(name))) this.removeHeader(name)
-      this.statusCode = 503
+      if (response.headersSent) return response.destroy()
+      for (const name of response.getHeaderNames().filter(name => /^(content-|etag$)/.test(name))) response.removeHeader(name)
+      response.statusCode = 503
       return end.call(this, 'the lock for this request was lost')
     }
     response.once('pipe', () => {

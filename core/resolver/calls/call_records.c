@@ -38,7 +38,7 @@ bool call_record_put(struct resolver *r, const struct parked_call *c)
     if (a.began == 0) a.began = r->tx.zxid;
     record_path(&path, &a);
     deferred_encode_cancel(&data, &a, c->request);
-    buf_put_bytes_raw(&data, buf_bytes(&c->released));
+    buf_put_bytes_raw(&data, bytes_of(c->released, c->released_len));
     const bool is_stored = put(&r->tx, a.session, buf_bytes(&path), buf_bytes(&data));
 
     buf_fini(&path);
@@ -69,8 +69,11 @@ bool call_record_load(struct resolver *r, struct parked_call *c)
     record_path(&path, &c->asker);
     const bool exists = node_find(&r->pending.view, buf_bytes(&path), &n);
 
-    if (exists && deferred_decode(n.data, &record))
-        buf_put_bytes_raw(&c->released, record.released);
+    if (exists && deferred_decode(n.data, &record) && record.released.len > 0) {
+        c->released = mem_grow(c->released, record.released.len);
+        c->released_len = (uint32_t) record.released.len;
+        memcpy(c->released, record.released.ptr, record.released.len);
+    }
     buf_fini(&path);
     return exists;
 }

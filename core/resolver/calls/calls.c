@@ -320,7 +320,7 @@ int call_start(struct resolver *r, const struct asker *a, const struct request *
         return 0;
     }
     c = call_new(a, request);
-    c->ref_bytes = refs_bytes(q);
+    c->ref_bytes = (uint32_t) refs_bytes(q);
     c->account = c->usage = principal_usage(r, a);
     c->tries = r->attempt.is_active ? r->attempt.io_budget.tries : 0;
     if (c->usage != NULL && !call_is_built_in(r, q)) c->account = call_account(r, c->usage, q->recipe);

@@ -35,16 +35,15 @@ struct call_copy {
 struct parked_call {
     struct table_link link; /* of calls.by_seq, while it waits */
     struct asker asker;
-    size_t asker_len;      /* of that asker's copy of the request, as in struct call_copy */
-    struct list copies;    /* of struct call_copy */
-    uint32_t copies_count; /* at most CALL_ASKERS_MAX; then the first is forgotten */
-    uint64_t order;        /* rises with the first wait: woken calls run in this order */
-    uint64_t deadline_ms;  /* the caller's time limit; 0 = none */
-    int64_t since_ms;      /* UTC: when this reign had it wait first */
-    uint64_t again_ms;     /* it runs again then, whatever changes; 0 = it does not */
-    struct deadline due;   /* the earlier of the two, in calls.deadlines */
-    bool waits;            /* it is in its session's lane */
-    bool recorded;         /* this reign has put it into a batch */
+    size_t asker_len;     /* of that asker's copy of the request, as in struct call_copy */
+    struct list copies;   /* of struct call_copy */
+    uint64_t order;       /* rises with the first wait: woken calls run in this order */
+    uint64_t deadline_ms; /* the caller's time limit; 0 = none */
+    int64_t since_ms;     /* UTC: when this reign had it wait first */
+    uint64_t again_ms;    /* it runs again then, whatever changes; 0 = it does not */
+    struct deadline due;  /* the earlier of the two, in calls.deadlines */
+    bool waits;           /* it is in its session's lane */
+    bool recorded;        /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
     bool wants_grant;            /* its function declares one, and has not returned yet */
@@ -55,22 +54,25 @@ struct parked_call {
     bool has_few_paths;          /* valid while it has watches */
     bool has_record;             /* call_records.h */
     bool knows_queues;           /* `queue_notes` is complete: queue_entries.h */
-    struct buf queue_notes;      /* its notes and entries: queue_entries.c */
+    uint32_t copies_count;       /* at most CALL_ASKERS_MAX; then the first is forgotten */
     int withdrawn;               /* its result, once its cleanup has had its turn; or 0 */
-    struct buf why;              /* the message of that result; mostly empty */
-    size_t result_bytes;         /* of the result for which it awaits room; or 0 */
-    struct buf sources;          /* as in struct script_call */
     uint32_t tries;              /* that were put off since it was woken */
-    struct work_item work;       /* pending from its wake-up until its run */
+    uint32_t ref_bytes;
+    uint32_t vertex; /* belongs to the deadlock search */
+    uint32_t released_len;
+    struct buf queue_notes; /* its notes and entries: queue_entries.c */
+    struct buf why;         /* the message of that result; mostly empty */
+    size_t result_bytes;    /* of the result for which it awaits room; or 0 */
+    struct buf sources;     /* as in struct script_call */
+    struct work_item work;  /* pending from its wake-up until its run */
     struct list by_lane;
     struct list watches;
     struct list refs; /* refs.h */
-    size_t ref_bytes;
-    struct buf released;   /* a bit for each guard of its fence that was released while it waited */
-    struct list by_search; /* until the deadlock search has seen its latest wait */
-    uint64_t wait_ms;      /* when that wait began */
-    size_t vertex;         /* belongs to that search */
-    uint64_t wakes_seen;   /* calls.wakes when it set them */
+    uint8_t
+        *released; /* a bit for each guard of its fence that was released while it waited */
+    struct list by_search;      /* until the deadlock search has seen its latest wait */
+    uint64_t wait_ms;           /* when that wait began */
+    uint64_t wakes_seen;        /* calls.wakes when it set them */
     struct user_usage *usage;   /* charged while it waits; may be NULL */
     struct user_usage *account; /* for its later runs, and its bytes beyond the request */
     size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */

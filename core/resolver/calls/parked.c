@@ -87,7 +87,7 @@ void call_drop(struct resolver *r, struct parked_call *c)
     buf_fini(&c->until_gone);
     buf_fini(&c->sources);
     buf_fini(&c->why);
-    buf_fini(&c->released);
+    free(c->released);
     buf_fini(&c->queue_notes);
     free(c);
 }

@@ -149,13 +149,14 @@ void refs_drop(struct resolver *r, struct parked_call *c)
 
 static bool was_released(const struct parked_call *c, uint32_t guard)
 {
-    return guard / 8 < c->released.len && (c->released.ptr[guard / 8] >> guard % 8 & 1) != 0;
+    return guard / 8 < c->released_len && (c->released[guard / 8] >> guard % 8 & 1) != 0;
 }
 
 static void note_release(struct parked_call *c, uint32_t guard)
 {
-    while (c->released.len <= guard / 8) buf_put_u8(&c->released, 0);
-    c->released.ptr[guard / 8] |= (uint8_t) (1 << guard % 8);
+    if (c->released_len <= guard / 8) c->released = mem_grow(c->released, guard / 8 + 1);
+    while (c->released_len <= guard / 8) c->released[c->released_len++] = 0;
+    c->released[guard / 8] |= (uint8_t) (1 << guard % 8);
     c->has_unrecorded_release = true;
 }
 

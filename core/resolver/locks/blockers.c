@@ -44,7 +44,7 @@ static size_t add_vertex(struct graph *g, struct vertex v)
 static size_t call_vertex(struct graph *g, struct parked_call *c)
 {
     if (c->vertex >= g->vertex_count || g->vertices[c->vertex].call != c)
-        c->vertex = add_vertex(g, (struct vertex){ .call = c });
+        c->vertex = (uint32_t) add_vertex(g, (struct vertex){ .call = c });
     return c->vertex;
 }
 

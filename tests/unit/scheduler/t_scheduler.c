@@ -199,7 +199,8 @@ static void the_servers_own_accounts_do_not_share_the_balance_of_new_ones(void)
 {
     reset(0);
     scheduler_set_gate(s, unflushed = GATE_BYTES, GATE_BYTES);
-    start(0, 0, 10, STEP_DONE)->step_bytes = GATE_BYTES;
+    for (int i = 3; i < 3 + NEW_ACCOUNTS_BYTES / WRITE_BALANCE_BYTES; i++)
+        start(i, (uint64_t) i, 10, STEP_DONE)->step_bytes = WRITE_BALANCE_BYTES;
     iterate();
     workers[2] = *start(1, 1, 10, STEP_DONE);
     workers[2].source = (struct work_source){ .step = step,

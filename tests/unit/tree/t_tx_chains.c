@@ -2,6 +2,7 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/resolver/txn/bookkeeping.h"
+#include "core/tree/priors.h"
 #include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
@@ -37,7 +38,7 @@ static void keep_and_count(void)
 }
 
 /* /c/c/c/..., and /c/z after it. */
-static void plant_chain(unsigned flags)
+static void plant_chain_of(size_t bytes, unsigned flags)
 {
     fresh();
     plain = state.view;
@@ -47,12 +48,17 @@ static void plant_chain(unsigned flags)
     for (int i = 0; i < LEVELS; i++) {
         buf_put_bytes_raw(&deepest, BYTES_LIT("/c"));
         t.level = LEVEL_0_3;
-        IS(tx_create(&t, buf_bytes(&deepest), bytes_of(large, MIB), flags, &created), 0);
+        IS(tx_create(&t, buf_bytes(&deepest), bytes_of(large, bytes), flags, &created), 0);
         keep_tx();
     }
     t.level = LEVEL_0_3;
     IS(create("/c/z", flags), 0);
     keep_and_count();
+}
+
+static void plant_chain(unsigned flags)
+{
+    plant_chain_of(MIB, flags);
 }
 
 static void missing_parents_are_created_without_loading_the_existing_ones(void)
@@ -125,7 +131,7 @@ static void a_chain_is_deleted_in_small_steps(void)
     uint64_t nodes = 0;
 
     plant_chain(0);
-    for (int steps = 0; deleted.more && steps < LEVELS / 4; steps++) {
+    for (int steps = 0; deleted.more && steps < LEVELS; steps++) {
         IS(delete_chain(true, &deleted), 0);
         nodes += deleted.nodes;
     }
@@ -138,6 +144,8 @@ static void an_atomic_delete_reads_a_chain_ahead(void)
     struct tx_deleted deleted;
 
     plant_chain(0);
+    IS(delete_chain(false, &deleted), ERR_TOO_LARGE);
+    plant_chain_of(DELETED_BYTES_MAX / LEVELS, 0);
     IS(delete_chain(false, &deleted), 0);
     IS(deleted.nodes, LEVELS + 1);
 }
