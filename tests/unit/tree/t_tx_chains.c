@@ -38,17 +38,17 @@ static void keep_and_count(void)
 }
 
 /* /c/c/c/..., and /c/z after it. */
-static void plant_chain_of(size_t bytes, unsigned flags)
+static void plant_levels(int levels, unsigned flags)
 {
     fresh();
     plain = state.view;
     state.view.get = counting_get;
     state.view.seek = counting_seek;
     buf_clear(&deepest);
-    for (int i = 0; i < LEVELS; i++) {
+    for (int i = 0; i < levels; i++) {
         buf_put_bytes_raw(&deepest, BYTES_LIT("/c"));
         t.level = LEVEL_0_3;
-        IS(tx_create(&t, buf_bytes(&deepest), bytes_of(large, bytes), flags, &created), 0);
+        IS(tx_create(&t, buf_bytes(&deepest), bytes_of(large, MIB), flags, &created), 0);
         keep_tx();
     }
     t.level = LEVEL_0_3;
@@ -58,7 +58,7 @@ static void plant_chain_of(size_t bytes, unsigned flags)
 
 static void plant_chain(unsigned flags)
 {
-    plant_chain_of(MIB, flags);
+    plant_levels(LEVELS, flags);
 }
 
 static void missing_parents_are_created_without_loading_the_existing_ones(void)
@@ -145,9 +145,9 @@ static void an_atomic_delete_reads_a_chain_ahead(void)
 
     plant_chain(0);
     IS(delete_chain(false, &deleted), ERR_TOO_LARGE);
-    plant_chain_of(DELETED_BYTES_MAX / LEVELS, 0);
+    plant_levels(DELETED_BYTES_MAX / MIB - 1, 0);
     IS(delete_chain(false, &deleted), 0);
-    IS(deleted.nodes, LEVELS + 1);
+    IS(deleted.nodes, DELETED_BYTES_MAX / MIB);
 }
 
 static void a_transient_chain_that_is_too_deep_is_kept_whole(void)
