@@ -78,7 +78,11 @@ static void put_flags(struct buf *flags, const struct options *o)
 /* NULL unless this program is in an unpacked release. Another install.sh must not run as root. */
 static const char *find_installer(void)
 {
-    if (program_beside("../share/doc/tidelock") == NULL) return NULL;
+    const char *library = program_beside("../lib");
+
+    if (library == NULL ||
+        !file_exists(path_of(library, "sysusers.d/tidelock-server", ".conf").text))
+        return NULL;
     return program_beside("../install.sh");
 }
 

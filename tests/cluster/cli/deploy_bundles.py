@@ -291,12 +291,12 @@ def apply_sends_only_a_release_and_only_its_own_files():
                               check=False).stdout.split()
 
     begin_again(*"abc")
-    for directory in "bin", "lib", "private":
+    for directory in "bin", "lib/sysusers.d", "share", "private":
         os.makedirs("home/" + directory)
     shutil.copy(TIDELOCK, "home/bin")
     shutil.copy("/bin/true", "home/install.sh")
     same(sent(), [], "the files beside an unrelated install.sh")
-    os.makedirs("home/share/doc/tidelock")
+    open("home/lib/sysusers.d/tidelock-server.conf", "w", encoding="utf-8").close()
     same({name.split("/")[0] for name in sent()}, {"a.bundle", "install.sh", "bin", "lib", "share"})
 
 
