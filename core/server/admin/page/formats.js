@@ -30,4 +30,6 @@ const since = (response, ms) => ms ? duration(response.now_ms - ms) : UNKNOWN;
 /** @type {(response: Json, ms?: number) => string} */
 const ago = (response, ms) => ms ? since(response, ms) + ' ago' : UNKNOWN;
 /** The date and time of day in the browser's zone, above the age. @type {(response: Json, ms?: number) => Content} */
-const moment = (response, ms) => ms ? [new Date(ms).toLocaleString('sv', { timeZoneName: 'short' }), el('small', {}, ago(response, ms))] : UNKNOWN;
+const moment = (response, ms) => ms ? [new Date(ms).toLocaleString('sv', {
+  year: 'numeric', month: '2-digit', day: '2-digit', hour: '2-digit', minute: '2-digit', second: '2-digit', timeZoneName: 'short'
+}), el('small', {}, ago(response, ms))] : UNKNOWN;
