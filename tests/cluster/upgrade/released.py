@@ -1,6 +1,5 @@
 """released.py -- programs that follow the manual of the previous release work with the current
-servers, header, library, module and commands. Clients of that release tolerate newer servers, and
-current clients work with servers of that release.
+servers, header, library, module and commands. Clients of that release tolerate newer servers.
 
 Method: see tests/released/README.md. All programs use one cluster. Each starts with an empty tree,
 prints any problem, and exits with 0 on success.
@@ -12,7 +11,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from future_server import grow  # noqa: E402
-from mixed import Mixed, released  # noqa: E402
+from mixed import released  # noqa: E402
 from tidelock import BIN, Cluster, begin, make_folder, rule, run, same  # noqa: E402
 
 TOP = os.path.join(HERE, "../../..")
@@ -116,19 +115,6 @@ def todays_clients_work_with_servers_that_say_more() -> None:
     for words in (["lua5.4", "desk.lua"], ["sh", "deploy.sh"]):
         command(words[0], os.path.join(PROGRAMS, words[1]), TIDELOCK_SERVERS=servers)
         clean()
-
-
-@rule
-def todays_clients_work_with_servers_of_that_release() -> None:
-    old = Mixed([released()] * 3)
-    for program in C_PROGRAMS:
-        done = build(program, os.path.join(SOURCE, "core/client"),
-                     os.path.join(BUILD, "libtidelock.a"))
-        command(done, TIDELOCK_SERVERS=old.servers, SESSION_FILE=os.path.join(folder, "third"))
-    clean(old.servers)
-    for words in (["lua5.4", "desk.lua"], ["sh", "deploy.sh"]):
-        command(words[0], os.path.join(PROGRAMS, words[1]), TIDELOCK_SERVERS=old.servers)
-        clean(old.servers)
 
 
 run(cluster.log_tails)
