@@ -6,20 +6,22 @@
 --           <path>/.versions/0000000042  a kept version's value; czxid and ctime say when
 --           <path>/.authors/0000000042   the session that stored it; none if not known
 --           <path>/.authors/0000000042u  likewise the user. Release 0.4.0 ignores it
--- Invariant F1  After each call the newest version is kept and has the value of <path>.
---           F2  Versions are numbered 1, 2, 3, ... without gap, and are never changed.
+-- Invariant F1  Once there is a history, after each call the newest version is kept and has the
+--               value of <path>.
+--           F2  Versions are numbered without gap, and are never changed.
 --           F3  At most `keep` versions can be read: the newest. Who stores one drops others
 --               in the same transaction, but no more than a call can: of large values some
 --               stand there until the next ones are stored.
 --           F4  A plain write of <path>, past this recipe, becomes a version, without an
---               author, in the next call (at once, if somebody watches). So <path> is at
---               a version too when it was there before its first put. A query cannot do
+--               author, in the next call (at once, if somebody watches). A query cannot do
 --               that: it is refused with read_only, and a call then does.
 --           F5  Who deletes <path> with all below it ends the history, and the next value
 --               is version 1 of another. A version is of the history at hand when it is
---               not older than <path>/.versions.
+--               not older than <path>.
 --           F6  A restore from a backup takes versions back, and their numbers are used again.
 --               A watcher that has such a version gets the newest one next, with anew.
+--           F7  Only a put or a rollback begins a history, so reading a plain node writes nothing.
+--               The value of such a node is its only version, numbered by the writes of the node.
 -- Liveness  A watcher waits for <path> only, and asks for the version after the one it has,
 --           so it gets each version while it is not more than `keep` of them behind.
 
@@ -125,10 +127,10 @@ end
 local function drop_below(tx, path, oldest)
   local node, bytes, dropped = tx:first(path .. "/.versions"), 0, 0
   while node and number_of(tx, path, node) < oldest and (dropped < 2 or bytes < PASS_BYTES) do
-    local following <const> = tx:next(node)
+    local behind <const> = tx:next(node)
     bytes, dropped = bytes + tx:stat(node).dataLength, dropped + 1
     tx:delete(node)
-    node = following
+    node = behind
   end
   if dropped > 0 then drop_authors_below(tx, path, number_of(tx, path, node)) end
 end
@@ -139,9 +141,8 @@ local function keep_version(tx, path, version, data)
   drop_below(tx, path, version - keep_of(tx, path) + 1)
 end
 
--- Has <path> been written since its newest version at `newest` (nil: none) was kept?
+-- Has <path> been written since its newest version at `newest` was kept?
 local function is_written(tx, path, newest)
-  if not newest then return tx:get(path) ~= nil end
   local value <const>, kept <const> = tx:stat(path), tx:stat(newest)
   if value.mzxid ~= kept.czxid then return value.mzxid > kept.czxid end
   -- A copy, a trigger or a calling recipe can write both in one transaction.
@@ -152,7 +153,8 @@ end
 -- The number of the newest version, 0 when there is none. F4 is done here.
 local function newest_of(tx, path)
   local newest <const> = tx:last(path .. "/.versions")
-  local version = newest and number_of(tx, path, newest) or 0
+  if not newest then return tx:get(path) and tx:stat(path).version + 1 or 0 end -- F7
+  local version = number_of(tx, path, newest)
   if is_written(tx, path, newest) then
     version = version + 1
     keep_version(tx, path, version, tx:get(path))
@@ -171,6 +173,9 @@ end
 
 -- `keep` nil: as many as before.
 local function store(tx, path, version, data, keep)
+  if version > 1 and not tx:exists(node_of(path, version - 1)) then
+    keep_version(tx, path, version - 1, tx:get(path)) -- the value of a plain node
+  end
   if tx:exists(path) then tx:set(path, data or null) else tx:create(path, data, PARENTS) end
   if keep then set_keep(tx, path, keep) end
   keep_version(tx, path, version, data)
@@ -180,10 +185,16 @@ local function store(tx, path, version, data, keep)
   return { version = version, zxid = tx.zxid }
 end
 
--- nil: somebody deleted it by hand.
+local function describe_plain(tx, path, version)
+  local stat <const> = not tx:last(path .. "/.versions") and tx:stat(path)
+  if not stat or version ~= stat.version + 1 then return nil end
+  return { version = version, zxid = stat.mzxid, time = stat.mtime, size = stat.dataLength }
+end
+
+-- nil: it is not kept.
 local function describe(tx, path, version)
   local stat <const> = tx:stat(node_of(path, version))
-  if not stat then return nil end
+  if not stat then return describe_plain(tx, path, version) end
   local author <const> = tx:get(author_of(path, version))
   return { version = version, zxid = stat.czxid, time = stat.ctime,
            size = stat.dataLength, session = author and tonumber(author), user = tx:get(user_of(path, version)) }
@@ -192,12 +203,19 @@ end
 -- The oldest version that can be read (F3); 0: there is none.
 local function oldest_of(tx, path, newest)
   local first <const> = tx:first(path .. "/.versions")
-  return first and math.max(number_of(tx, path, first), newest - keep_of(tx, path) + 1) or 0
+  return first and math.max(number_of(tx, path, first), newest - keep_of(tx, path) + 1) or newest
 end
 
--- The node of the first version behind `after`, or nil.
+-- The first version behind `after`, or nil.
+local function following(tx, path, after, newest)
+  if after >= newest then return nil end
+  local node <const> = tx:next(node_of(path, after))
+  return node and number_of(tx, path, node) or newest
+end
+
+-- The same, but it passes over those that wait to be dropped (F3).
 local function find_next(tx, path, after, newest)
-  return tx:next(node_of(path, math.max(after, oldest_of(tx, path, newest) - 1)))
+  return following(tx, path, math.max(after, oldest_of(tx, path, newest) - 1), newest)
 end
 
 -- A version with its value; refused with the range of those that are kept.
@@ -211,7 +229,8 @@ local function read(tx, path, version, newest)
     tx:fail(("version %s is not in the history, which holds versions %s to %s"):format(version, oldest, newest),
             { code = "not_kept", oldest = oldest, newest = newest })
   end
-  found.data = tx:get(node_of(path, version))
+  local node <const> = node_of(path, version)
+  found.data = tx:get(tx:exists(node) and node or path)
   return found
 end
 
@@ -233,7 +252,8 @@ function config.put(tx, args)
 end
 
 config.about.get = {
-  doc = "Returns a version of the value. `session` and `user` identify its author, if known.",
+  doc = "Returns a version of the value. `session` and `user` identify its author, if known. A node that " ..
+        "`config.put` has never written has no history, only its current value.",
   args = GET_ARGS,
   result = { "record?", fields = VALUE, doc = "Nil if no value is stored at the path." },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -282,12 +302,13 @@ config.about.list = {
 function config.list(tx, args)
   tx:check_kind(args.path, "config")
   local path <const>, found <const>, bytes = args.path, array {}, 0
-  local node = find_next(tx, path, args.after or 0, newest_of(tx, path))
-  while node and #found < PAGE_MAX and bytes < PASS_BYTES do
-    found[#found + 1] = describe(tx, path, number_of(tx, path, node))
-    node, bytes = tx:next(node), bytes + found[#found].size
+  local newest <const> = newest_of(tx, path)
+  local version = find_next(tx, path, args.after or 0, newest)
+  while version and #found < PAGE_MAX and bytes < PASS_BYTES do
+    found[#found + 1] = describe(tx, path, version)
+    version, bytes = following(tx, path, version, newest), bytes + found[#found].size
   end
-  return { versions = found, more = node ~= nil }
+  return { versions = found, more = version ~= nil }
 end
 
 config.about.state = {
@@ -319,17 +340,23 @@ function config.rollback(tx, args)
   return store(tx, args.path, newest + 1, old.data)
 end
 
+-- The first put keeps the value of a plain node, which gives that version another zxid.
+local function was_plain(tx, path, version)
+  local first_put <const> = tx:stat(node_of(path, version + 1))
+  return first_put ~= nil and first_put.czxid == tx:stat(path .. "/.versions").czxid
+end
+
 -- The version that the caller has, 0 when that is none of the history at hand (F5); and
 -- whether it is so because there was another history. After a restore it is the one before the
 -- newest (F6): the watcher must not go through the older values again.
 local function reached(tx, args, newest)
   if args.after == 0 or newest == 0 then return args.after, false end
-  local history <const> = tx:stat(args.path .. "/.versions")
   local anew = args.after > newest
-  if args.zxid then anew = args.zxid < history.czxid end
+  if args.zxid then anew = args.zxid < tx:stat(args.path).czxid end
   if anew or not args.zxid then return anew and 0 or args.after, anew end
-  local same_number <const> = tx:stat(node_of(args.path, args.after))
-  local undone <const> = args.after > newest or same_number ~= nil and same_number.czxid ~= args.zxid
+  local same_number <const> = describe(tx, args.path, args.after)
+  local undone <const> = args.after > newest or same_number ~= nil and same_number.zxid ~= args.zxid and
+                         not was_plain(tx, args.path, args.after)
   return undone and newest - 1 or args.after, undone
 end
 
@@ -346,8 +373,7 @@ function config.watch(tx, args)
   local after <const>, anew <const> = reached(tx, args, newest)
   if newest <= after then return tx:wait(args.path) end
 
-  local skipped <const> = after + 1 < oldest_of(tx, args.path, newest) or
-                          not tx:exists(node_of(args.path, after + 1))
+  local skipped <const> = find_next(tx, args.path, after, newest) ~= after + 1
   local found <const> = read(tx, args.path, skipped and newest or after + 1, newest)
   found.skipped, found.anew = skipped or nil, anew or nil
   return found
@@ -384,16 +410,16 @@ function config.history(tx, args)
   local path <const>, newest <const> = args.path, newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
   local found <const>, bytes = array {}, 0
-  local node = find_next(tx, path, after, newest)
-  local skipped <const> = node ~= nil and number_of(tx, path, node) > after + 1
+  local version = find_next(tx, path, after, newest)
+  local skipped <const> = version ~= nil and version > after + 1
 
-  while node do
-    bytes = bytes + tx:stat(node).dataLength
+  while version do
+    bytes = bytes + (tx:stat(node_of(path, version)) or tx:stat(path)).dataLength
     if bytes > PAGE_BYTES and #found > 0 then break end
-    found[#found + 1] = read(tx, path, number_of(tx, path, node), newest)
-    node = tx:next(node)
+    found[#found + 1] = read(tx, path, version, newest)
+    version = following(tx, path, version, newest)
   end
-  return { versions = found, skipped = skipped, anew = anew or nil, more = node ~= nil }
+  return { versions = found, skipped = skipped, anew = anew or nil, more = version ~= nil }
 end
 
 -- --- several at once ---

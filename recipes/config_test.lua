@@ -133,6 +133,43 @@ test("who waits when a configuration is deleted gets the first of the next", fun
   t:equal(call:value().data, "new1")
 end)
 
+test("reading a plain node writes nothing", function(t)
+  t:create("/a", "one")
+  t:set("/a", "two")
+  local path <const> = { path = "/a" }
+  local after <const> = { path = "/a", after = 0 }
+  t:equal(t:call("config.get", path).data, "two")
+  t:equal(t:call("config.state", path).oldest, 2)
+  t:equal(#t:call("config.versions", path), 1)
+  t:equal(t:call("config.list", path).versions[1].version, 2)
+  t:equal(t:call("config.history", after).versions[1].data, "two")
+  t:equal(t:call("config.watch", after).data, "two")
+  t:equal(t:call("config.await", after).version, 2)
+  t:equal(t:call("config.diff", { path = "/a", from = 2 }).lines, { "  two" })
+  t:equal(t:call("rollout.get", { path = "/a", member = "m" }).data, "two")
+  t:refused(t:start("config.get", { path = "/a", version = 3 }), "holds versions 2 to 2")
+  t:equal(t:children("/a"), {})
+end)
+
+test("a put that expects an overwritten value of a plain node is a conflict", function(t)
+  t:create("/a", "one")
+  local seen <const> = t:call("config.get", { path = "/a" }).version
+  t:set("/a", "two")
+  t:refused(t:start("config.put", { path = "/a", data = "mine", version = seen }), "conflict")
+end)
+
+test("a watcher follows a plain node into its history", function(t)
+  t:create("/a", "one")
+  local _, have = follow(t, { version = 0 })
+  t:set("/a", "two")
+  local told
+  told, have = follow(t, have)
+  t:equal(told, "two")
+  t:equal(put(t, "/a", "three"), 3)
+  t:equal(follow(t, have), "three")
+  t:equal(t:call("config.get", { path = "/a", version = 2 }).data, "two")
+end)
+
 test("groups that make no sense are refused", function(t)
   t:refused(t:start("config.put_all", { items = {} }), "items must be an array of 1 to 50")
   t:refused(t:start("config.put_all", { items = { { path = "/a" } } }), "data is missing")
