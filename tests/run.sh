@@ -82,9 +82,11 @@ export TIDELOCK_TEST_RESULTS
 trap 'rm -rf "$TIDELOCK_TEST_RESULTS"' EXIT
 trap 'exit 130' INT TERM HUP
 status=0
-# Tests of processes mostly wait, so two fit on a core. They start when the computing is done.
+# The last phase has no compiler beside it. Its tests mostly wait, so three fit on a core.
+processes=$(echo "$files" | marked computing -v)
 run_tests $(($(nproc) + 1)) "$(echo "$files" | marked computing)" || status=1
-run_tests $(($(nproc) * 2)) "$(echo "$files" | marked computing -v)" || status=1
+run_tests $(($(nproc) * 2)) "$(echo "$processes" | marked toolchains)" || status=1
+run_tests $(($(nproc) * 3)) "$(echo "$processes" | marked toolchains -v)" || status=1
 echo
 [ "$*" != default ] ||
     echo "$(select_tests rest | wc -l) longer test files did not run. To run them: sh tests/run.sh rest"

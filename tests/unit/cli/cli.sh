@@ -127,18 +127,18 @@ rule flags_may_stand_before_and_between 3 "unreachable" -o json get --servers $n
 rule a_flag_may_carry_its_value 3 "unreachable" get /a --servers=$nowhere
 rule data_with_a_dash_goes_behind_two 3 "unreachable" set --servers $nowhere -- /a -5
 rule status_without_servers_is_unreachable 3 "unreachable" status --servers $nowhere
-rule lock_without_servers_is_unreachable 3 "unreachable" lock /a --servers $nowhere -- true
+rule lock_without_servers_is_unreachable 3 "unreachable" lock /a --servers $nowhere --timeout 100ms -- true
 rule bench_without_servers_is_unreachable 3 "unreachable" bench --op get --servers $nowhere
 rule transfer_without_servers_is_unreachable 3 "unreachable" transfer --servers $nowhere
 rule a_transfer_goes_to_a_number 2 "must be a number from 1 to 16" transfer --node x --servers $nowhere
 rule a_call_without_servers_is_unreachable 3 "unreachable" call a.b --servers $nowhere
 rule elect_without_servers_is_unreachable 3 "unreachable" \
-    elect /e --servers $nowhere -- true
+    elect /e --servers $nowhere --timeout 100ms -- true
 rule observing_without_servers_is_unreachable 3 "unreachable" \
-    elect /e --observe --servers $nowhere
+    elect /e --observe --servers $nowhere --timeout 100ms
 rule config_without_servers_is_unreachable 3 "unreachable" config get /c --servers $nowhere
 rule config_watch_without_servers_is_unreachable 3 "unreachable" \
-    config watch /c --servers $nowhere
+    config watch /c --servers $nowhere --timeout 100ms
 rule recipes_without_servers_are_unreachable 3 "unreachable" recipe list --servers $nowhere
 rule a_recipe_without_servers_is_unreachable 3 "unreachable" \
     recipe put /dev/null x --servers $nowhere
