@@ -130,6 +130,20 @@ static void note_required(struct lua_host *h, struct bytes name)
         buf_put_bytes(&h->required, name);
 }
 
+/* Modules often require Lua's own libraries. A recipe with such a name comes first. */
+static bool push_standard_library(lua_State *L)
+{
+    static const char *const names[] = { "math", "string", "table", "utf8" };
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcmp(names[i], lua_tostring(L, 1)) != 0) continue;
+        sandbox_push_environment(L);
+        lua_getfield(L, -1, names[i]);
+        return true;
+    }
+    return false;
+}
+
 static int require(lua_State *L)
 {
     struct recipe_state *s = CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox);
@@ -150,6 +164,7 @@ static int require(lua_State *L)
     source = find(s->host, bytes_str(lua_tostring(L, 1)));
     if (source.ptr == NULL) {
         note_missing(s, bytes_str(lua_tostring(L, 1)));
+        if (push_standard_library(L)) return 1;
         fault_raise(
             L, ERR_NO_RECIPE,
             "require: there is no recipe %s; upload it first with `tidelock recipe put`",
@@ -158,6 +173,7 @@ static int require(lua_State *L)
     if (!owner_may_require(s->host->from.tx, bytes_str(s->name),
                            bytes_str(lua_tostring(L, 1)))) {
         note_missing(s, bytes_str(lua_tostring(L, 1)));
+        if (push_standard_library(L)) return 1;
         fault_raise(
             L, ERR_NOT_PERMITTED,
             "require: cannot load the library %s into the recipe %s, because they have "

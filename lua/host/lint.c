@@ -138,6 +138,8 @@ static bool is(const struct token *t, const char *text)
 
 /* --- what is known --- */
 
+enum { NAMES_MAX = 16 }; /* on the left of one assignment */
+
 struct lint {
     const char *name;
     struct buf *out;
@@ -216,6 +218,7 @@ static void note_locals(struct lint *l)
     bool parameters = false;
 
     for (; l->now.kind != TOKEN_END; advance(l)) {
+        if (parameters && is(&l->now, ":")) add_local(l, BYTES_LIT("self"));
         if (is(&l->now, "local") || is(&l->now, "for")) l->declares = true;
         else if (is(&l->now, "function")) parameters = true;
         else if (parameters && is(&l->now, "(")) l->declares = true;
@@ -234,7 +237,59 @@ static void note_locals(struct lint *l)
     }
 }
 
+/* Whether the name in `now` begins `a = ` or `a, b = `, or names a function statement. */
+static bool is_defined_here(const struct lint *l)
+{
+    struct lexer ahead = l->lexer;
+    struct token after = l->after;
+
+    if (is(&l->before, ".") || is(&l->before, ":")) return false;
+    if (is(&l->before, "function")) return is(&after, "(");
+    for (int i = 0; i < NAMES_MAX && is(&after, ",") && next_token(&ahead).kind == TOKEN_NAME; i++)
+        after = next_token(&ahead);
+    return is(&after, "=");
+}
+
+/* A global that is defined outside of all functions exists in every run, like a local there. */
+static void note_globals(struct lint *l)
+{
+    int blocks = 0, braces = 0; /* blocks count from the outermost function */
+
+    for (; l->now.kind != TOKEN_END; advance(l)) {
+        const bool is_at_top = blocks == 0 || (blocks == 1 && is(&l->before, "function"));
+
+        if (is(&l->now, "function")) blocks++;
+        else if (blocks > 0 && (is(&l->now, "do") || is(&l->now, "if"))) blocks++;
+        else if (blocks > 0 && is(&l->now, "end")) blocks--;
+        else if (is(&l->now, "{")) braces++;
+        else if (is(&l->now, "}")) braces--;
+        else if (is_at_top && braces == 0 && l->now.kind == TOKEN_NAME && is_defined_here(l))
+            add_local(l, l->now.text);
+    }
+}
+
 /* --- findings --- */
+
+static bool is_condition(const struct token *before, const struct token *after)
+{
+    return is(before, "or") || is(after, "or") || is(after, "and") || is(after, "then");
+}
+
+/* A portable module looks for what other versions of Lua have: `table.unpack or unpack`. */
+static bool is_feature_test(const struct lint *l)
+{
+    static const char *const names[] = { "bit", "bit32", "collectgarbage", "coroutine", "debug",
+        "getfenv", "io", "jit", "load", "loadstring", "module", "newproxy", "os", "package",
+        "print", "setfenv", "unpack" };
+
+    if (is(&l->after, ".") || is(&l->after, ":") || is(&l->after, "(") || is(&l->after, "[") ||
+        is(&l->after, "{") || l->after.kind == TOKEN_TEXT)
+        return false;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (is(&l->now, names[i])) return true;
+    }
+    return false;
+}
 
 static bool is_field_of_tx(const struct token *t)
 {
@@ -272,6 +327,11 @@ static void check_member(struct lint *l)
     }
     if (is(&l->before, "tx") && is(&l->now, ".")) check_field_of_tx(l);
     if (!is(&l->now, ".") || l->before.kind != TOKEN_NAME || has(l->L, 2, owner)) return;
+    struct lexer ahead = l->lexer;
+    const struct token next = next_token(&ahead);
+
+    if (is(&l->earlier, ".") || is(&l->before, "_G")) return;
+    if (!is(&next, "(") && is_condition(&l->earlier, &next)) return;
     lua_pushlstring(l->L, (const char *) owner.ptr, owner.len);
     if (lua_gettable(l->L, 1) == LUA_TTABLE && !has(l->L, lua_gettop(l->L), name)) {
         tell(l, l->after.line, "%s is not a library function that recipes can use",
@@ -296,7 +356,7 @@ static void check_name(struct lint *l)
     if (assigned) {
         tell(l, l->now.line, "%s is assigned as a global: declare it with `local`",
              l->now.text);
-    } else if (!has(l->L, 1, l->now.text) && !is(&l->now, "_ENV")) {
+    } else if (!has(l->L, 1, l->now.text) && !is(&l->now, "_ENV") && !is_feature_test(l)) {
         tell(l, l->now.line, "%s is not defined in the sandbox in which recipes run",
              l->now.text);
     }
@@ -330,6 +390,8 @@ static int lint_protected(lua_State *L)
     w->lint.L = L;
     rewind_to_start(&w->lint, w->source);
     note_locals(&w->lint);
+    rewind_to_start(&w->lint, w->source);
+    note_globals(&w->lint);
     rewind_to_start(&w->lint, w->source);
     check_all(&w->lint);
     return 0;

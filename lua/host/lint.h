@@ -2,7 +2,7 @@
  *
  * It must load, as the servers demand. Beyond that each name that it uses must mean
  * something: a global name that is none of the sandbox's, a function of `tx` or of a library
- * that does not exist, a method of `tx` that is called with a dot, a global that is assigned. It does not follow scopes: a name that is
+ * that does not exist, a method of `tx` that is called with a dot, a global that only functions assign. It does not follow scopes: a name that is
  * local anywhere is taken for known everywhere. */
 #ifndef LUA_HOST_LINT_H
 #define LUA_HOST_LINT_H

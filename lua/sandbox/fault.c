@@ -6,6 +6,7 @@
 
 #include "core/base/check.h"
 #include "lua/sandbox/json.h"
+#include "lua/sandbox/metatables.h"
 #include "lua/sandbox/sandbox.h"
 
 #define FAULT_TYPE "tidelock.fault"
@@ -189,6 +190,10 @@ void fault_push_text(lua_State *L, int index)
     if (type == LUA_TNIL || type == LUA_TBOOLEAN || type == LUA_TNUMBER ||
         type == LUA_TSTRING) {
         luaL_tolstring(L, at, NULL); /* none of these has a __tostring or an address */
+    } else if (metatables_push_method(L, at, "__tostring")) {
+        lua_pushvalue(L, at);
+        lua_call(L, 1, 1);
+        if (lua_tostring(L, -1) == NULL) luaL_error(L, "'__tostring' must return a string");
     } else if (!push_own_message(L, at)) {
         lua_pushstring(L, lua_typename(L, type));
     }

@@ -127,13 +127,17 @@ static struct key key_read(lua_State *L, int index)
     return key;
 }
 
-static void count(lua_State *L, int table, struct keys *k)
+static void count(lua_State *L, int table, bool skips_others, struct keys *k)
 {
     size_t border = lua_rawlen(L, table);
 
-    k->count = 0;
+    k->count = k->others = 0;
     k->sequence = true;
     for (lua_pushnil(L); sandbox_next(L, table) != 0; lua_pop(L, 1)) {
+        if (skips_others && !key_is_plain(L, -2)) {
+            k->others++;
+            continue;
+        }
         struct key key = key_read(L, -2);
 
         if (key.str != NULL || key.integer < 1 || (size_t) key.integer > border) {
@@ -141,14 +145,16 @@ static void count(lua_State *L, int table, struct keys *k)
         }
         k->count++;
     }
-    if (k->count != border) k->sequence = false;
+    if (k->count != border || k->others > 0) k->sequence = false;
 }
 
-static void fill(lua_State *L, int table, struct key *at)
+static void fill(lua_State *L, int table, bool has_others, struct key *at)
 {
     size_t i = 0;
 
-    for (lua_pushnil(L); sandbox_next(L, table) != 0; lua_pop(L, 1)) at[i++] = key_read(L, -2);
+    for (lua_pushnil(L); sandbox_next(L, table) != 0; lua_pop(L, 1)) {
+        if (!has_others || key_is_plain(L, -2)) at[i++] = key_read(L, -2);
+    }
     sort(at, i);
 }
 
@@ -160,22 +166,32 @@ static uint64_t price(size_t n)
     return n * bits + 1;
 }
 
-void keys_gather(lua_State *L, int table, struct keys *k)
+static void gather(lua_State *L, int table, bool skips_others, struct keys *k)
 {
     struct key *at = k->small;
     int index = lua_absindex(L, table);
 
     luaL_checkstack(L, 6, NULL);
     sandbox_check_stall(L);
-    count(L, index, k);
+    count(L, index, skips_others, k);
     sandbox_charge(L, price(k->count));
     if (k->sequence || k->count <= KEYS_SMALL) {
         lua_pushnil(L);
     } else {
         at = lua_newuserdatauv(L, k->count * sizeof(*at), 0);
     }
-    if (!k->sequence) fill(L, index, at);
+    if (!k->sequence) fill(L, index, k->others > 0, at);
     k->at = at;
+}
+
+void keys_gather(lua_State *L, int table, struct keys *k)
+{
+    gather(L, table, false, k);
+}
+
+void keys_gather_plain(lua_State *L, int table, struct keys *k)
+{
+    gather(L, table, true, k);
 }
 
 /* Room for twice as many, below the key and the value on top. */

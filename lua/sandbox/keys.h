@@ -25,6 +25,7 @@ enum { KEYS_SMALL = 32 };
 
 struct keys {
     size_t count;
+    size_t others;        /* by keys_gather_plain(): the keys that it has left out */
     bool sequence;        /* exactly 1 .. count: `at` is not filled */
     const struct key *at; /* borrowed: while the table is not changed */
     struct key small[KEYS_SMALL];
@@ -33,6 +34,14 @@ struct keys {
 /* Fills `k` and pushes one value, which holds what `k` needs. Raises on a key that is
  * neither an integer nor a string. */
 void keys_gather(lua_State *L, int table, struct keys *k);
+
+/* The same, but it only counts such keys. */
+void keys_gather_plain(lua_State *L, int table, struct keys *k);
+
+static inline bool key_is_plain(lua_State *L, int index)
+{
+    return lua_type(L, index) == LUA_TSTRING || lua_isinteger(L, index);
+}
 
 /* The same for who wants the values, too: unless there are very many they are pushed, so
  * that nobody looks for them again. Of what may be a list they are not. The caller sets the

@@ -7,11 +7,12 @@
 #include "core/base/check.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/json.h"
-#include "lua/sandbox/keys.h"
+#include "lua/sandbox/metatables.h"
 #include "lua/sandbox/nulls.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/strings.h"
 #include "lua/sandbox/text.h"
+#include "lua/sandbox/traversal.h"
 #include "lua/sandbox/wait.h"
 #include "lua/sandbox/value.h"
 
@@ -40,7 +41,8 @@ struct entry {
 static const struct entry ENTRIES_BASE[] = {
     { "assert", PRICE_NONE }, { "error", PRICE_NONE },    { "ipairs", PRICE_CALLS },
     { "type", PRICE_NONE },   { "tonumber", PRICE_TEXT }, { "select", PRICE_ARGUMENTS },
-    { NULL, PRICE_NONE },
+    { "rawget", PRICE_NONE }, { "rawlen", PRICE_NONE },   { "rawequal", PRICE_NONE },
+    { "_VERSION", PRICE_NONE }, { NULL, PRICE_NONE },
 };
 
 static const struct entry ENTRIES_MATH[] = {
@@ -156,6 +158,7 @@ static int priced(lua_State *L)
     const enum price price = (enum price) lua_tointeger(L, lua_upvalueindex(2));
     int results;
 
+    if (price >= PRICE_INSERT && price <= PRICE_SORT) metatables_meter_list(L, 1);
     sandbox_charge(L, price_of(L, price));
     results = function(L);
     if (price == PRICE_RESULT) sandbox_charge(L, text_price(L, -1) / 4);
@@ -166,23 +169,47 @@ static int priced(lua_State *L)
 
 enum { CATCH_FUEL = 40, TEXT_FUEL = 10 };
 
-static int base_pcall(lua_State *L)
+/* Replaces the function at `first` and its arguments by the results of pcall, and returns their number. */
+static int call_protected(lua_State *L, int first)
 {
     const bool is_preemptible = sandbox_of(L)->is_preemptible;
     int status;
 
-    luaL_checkany(L, 1);
+    luaL_checkany(L, first);
     lua_pushboolean(L, 1);
-    lua_insert(L, 1);
-    status = lua_pcall(L, lua_gettop(L) - 2, LUA_MULTRET, 0);
+    lua_insert(L, first);
+    status = lua_pcall(L, lua_gettop(L) - first - 1, LUA_MULTRET, 0);
     sandbox_set_preemptible(sandbox_of(L), is_preemptible);
     sandbox_after_pcall(L, status);
-    if (status == LUA_OK) return lua_gettop(L);
+    if (status == LUA_OK) return lua_gettop(L) - first + 1;
     sandbox_charge(L, CATCH_FUEL);
     sandbox_check_stall(L); /* a failed sandbox_call_host() has not checked */
     if (tx_object_is_wait(L, -1)) lua_error(L); /* a wait below tx:call(): no error */
     lua_pushboolean(L, 0);
-    lua_insert(L, -2);
+    lua_replace(L, first);
+    return 2;
+}
+
+static int base_pcall(lua_State *L)
+{
+    return call_protected(L, 1);
+}
+
+/* The handler runs after the stack has unwound, which only a traceback could reveal. */
+static int base_xpcall(lua_State *L)
+{
+    luaL_checktype(L, 2, LUA_TFUNCTION);
+    lua_pushvalue(L, 2);
+    lua_copy(L, 1, 2);
+    lua_replace(L, 1);
+    const int results = call_protected(L, 2);
+
+    if (lua_toboolean(L, 2)) return results;
+    lua_pushvalue(L, 1);
+    lua_insert(L, 3);
+    (void) call_protected(L, 3);
+    lua_settop(L, 4);
+    lua_remove(L, 3);
     return 2;
 }
 
@@ -194,56 +221,22 @@ static int base_tostring(lua_State *L)
     return 1;
 }
 
-/* Upvalues: the table, its keys or nil for a sequence, the place reached, their number. */
-static int pairs_next(lua_State *L)
+static int refuse_write(lua_State *L)
 {
-    lua_Integer at = lua_tointeger(L, lua_upvalueindex(3));
-    lua_Integer count = lua_tointeger(L, lua_upvalueindex(4));
-
-    while (at < count) {
-        lua_pushinteger(L, ++at);
-        lua_copy(L, -1, lua_upvalueindex(3));
-        if (!lua_isnil(L, lua_upvalueindex(2))) lua_rawget(L, lua_upvalueindex(2));
-        lua_pushvalue(L, -1);
-        if (lua_rawget(L, lua_upvalueindex(1)) != LUA_TNIL) return 2;
-        lua_pop(L, 2); /* removed since */
-    }
-    lua_pushnil(L);
-    return 1;
+    return luaL_error(L, "built-in libraries, such as `string` and `table`, cannot "
+                         "be changed");
 }
 
-static void push_key_list(lua_State *L, const struct keys *k)
+/* Built-in Lua code shares a state with recipes, and relies on the libraries. */
+static int base_rawset(lua_State *L)
 {
-    if (k->sequence) {
-        lua_pushnil(L);
-        return;
-    }
-    lua_newtable(L);
-    for (size_t i = 0; i < k->count; i++) {
-        key_push(L, &k->at[i]);
-        lua_rawseti(L, -2, (lua_Integer) i + 1);
-    }
-}
-
-static int push_iterator(lua_State *L)
-{
-    struct keys k;
-
     luaL_checktype(L, 1, LUA_TTABLE);
-    lua_settop(L, 1);
-    keys_gather(L, 1, &k);
-    lua_pushvalue(L, 1);
-    push_key_list(L, &k);
-    lua_pushinteger(L, 0);
-    lua_pushinteger(L, (lua_Integer) k.count);
-    lua_pushcclosure(L, pairs_next, 4);
+    luaL_checkany(L, 3);
+    if (luaL_getmetafield(L, 1, "__newindex") != LUA_TNIL && lua_tocfunction(L, -1) == refuse_write)
+        return refuse_write(L);
+    lua_settop(L, 3);
+    lua_rawset(L, 1);
     return 1;
-}
-
-/* Sorting the keys can allocate in the C library. */
-static int base_pairs(lua_State *L)
-{
-    return sandbox_call_host(L, push_iterator);
 }
 
 /* Marks the table at 1, a new one without an argument. */
@@ -253,10 +246,11 @@ static int mark(lua_State *L, const char *name, const char *mark_name)
     luaL_checktype(L, 1, LUA_TTABLE);
     lua_settop(L, 1);
     if (value_has_mark(L, 1, mark_name)) return 1;
-    if (!value_has_mark(L, 1, VALUE_DECODED) && lua_getmetatable(L, 1)) {
+    if (!value_has_mark(L, 1, VALUE_DECODED) && metatables_push_own(L, 1)) {
         luaL_error(L, "%s: the argument must be a table without a metatable", name);
     }
-    luaL_setmetatable(L, mark_name);
+    luaL_getmetatable(L, mark_name);
+    metatables_set_own(L, 1);
     return 1;
 }
 
@@ -282,9 +276,12 @@ static int base_binary(lua_State *L)
 }
 
 static const luaL_Reg OWN_BASE[] = {
-    { "array", base_array }, { "binary", base_binary }, { "map", base_map },
-    { "pairs", base_pairs }, { "pcall", base_pcall },   { "tostring", base_tostring },
-    { NULL, NULL },
+    { "array", base_array },            { "binary", base_binary },
+    { "getmetatable", metatables_get }, { "map", base_map },
+    { "next", traversal_next },         { "pairs", traversal_pairs },
+    { "pcall", base_pcall },            { "setmetatable", metatables_set },
+    { "tostring", base_tostring },      { "xpcall", base_xpcall },
+    { "rawset", base_rawset },          { NULL, NULL },
 };
 
 /* --- our own functions: data as text --- */
@@ -358,12 +355,6 @@ static void take_entries(lua_State *L, const struct entry *entries)
         }
         lua_setfield(L, -3, e->name);
     }
-}
-
-static int refuse_write(lua_State *L)
-{
-    return luaL_error(L, "built-in libraries, such as `string` and `table`, cannot "
-                         "be changed");
 }
 
 /* Replaces the table on top by an empty one through which it can be read only. */

@@ -1,6 +1,7 @@
 /* library.h -- everything that a recipe can name, apart from `tx` and `args`.
  *
- *     array assert binary error ipairs map null pairs pcall select tonumber tostring type
+ *     _G _VERSION array assert binary error getmetatable ipairs map next null pairs pcall
+ *     rawequal rawget rawlen rawset select setmetatable tonumber tostring type xpcall
  *     math    all but random and randomseed
  *     string  byte char find format gmatch gsub len lower match pack packsize rep reverse sub
  *             unpack upper
@@ -12,10 +13,10 @@
  * At the top of a recipe there is also require (host_require.c).
  *
  * They are Lua's, but for this: patterns are matched by lua/sandbox/pattern.h, which counts each step.
- * `pairs` goes in the order of keys.h and only over integer and string keys; what is added
- * while it runs is not visited. `tostring` and %s show no addresses. `array`, `map` and
+ * `pairs` and `next` have a fixed order (traversal.h). Metatables are those of metatables.h.
+ * `tostring` and %s show no addresses. `array`, `map` and
  * `binary` mark what a value shall be in MessagePack (value.h). There are no coroutines, no
- * metatables, no raw access, no loading of code, no clock, no randomness. */
+ * loading of code, no clock, no randomness. */
 #ifndef LUA_SANDBOX_LIBRARY_H
 #define LUA_SANDBOX_LIBRARY_H
 

@@ -2,6 +2,7 @@
 
 #include <lauxlib.h>
 
+#include "lua/sandbox/metatables.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/value.h"
 
@@ -12,7 +13,7 @@ static char NULLS; /* the metatable's key for the table of null members */
 /* Returns false, and pushes nothing, if the table has none. */
 static bool push_nulls(lua_State *L, int table)
 {
-    if (!lua_getmetatable(L, table)) return false;
+    if (!metatables_push_own(L, table)) return false;
     if (lua_rawgetp(L, -1, &NULLS) == LUA_TNIL) {
         lua_pop(L, 2);
         return false;

@@ -87,18 +87,34 @@ static bool is_stalling(struct sandbox *s)
     return has_run_for(s, s->stall_ns_max / 3 * 2) || preempt_is_past_deadline();
 }
 
+/* A table's serial number follows it in its block. Lua names no type when it frees a block, so every
+ * block of that size gets the room, which the heap's rounding would waste anyway. */
+static size_t block_bytes(const struct sandbox *s, size_t size)
+{
+    return size == s->table_bytes ? size + sizeof s->tables : size;
+}
+
+uint64_t sandbox_table_serial(lua_State *L, int table)
+{
+    uint64_t serial;
+
+    memcpy(&serial, (const char *) lua_topointer(L, table) + sandbox_of(L)->table_bytes, sizeof serial);
+    return serial;
+}
+
 static void *reallocate(struct sandbox *s, void *ptr, size_t old, size_t size)
 {
     void *moved;
 
     CHECK(old <= s->memory);
     if (size == 0) {
-        if (ptr != NULL) heap_free(&s->heap, ptr, old);
+        if (ptr != NULL) heap_free(&s->heap, ptr, block_bytes(s, old));
         s->memory -= old;
         return NULL;
     }
     if (size > old && !may_grow(s, old, size)) return NULL;
-    moved = ptr == NULL ? heap_alloc(&s->heap, size) : heap_move(&s->heap, ptr, old, size);
+    moved = ptr == NULL ? heap_alloc(&s->heap, block_bytes(s, size))
+                        : heap_move(&s->heap, ptr, block_bytes(s, old), block_bytes(s, size));
     s->memory = s->memory - old + size;
     CHECK(s->memory <= s->memory_limit); /* B1 */
     return moved;
@@ -109,8 +125,13 @@ static void *allocate(void *ctx, void *ptr, size_t size_old, size_t size)
     struct sandbox *s = ctx;
     const bool was = sandbox_set_preemptible(s, false);
     /* Without ptr, size_old is a type. */
-    void *moved = reallocate(s, ptr, ptr == NULL ? 0 : size_old, size);
+    const bool is_table = ptr == NULL && size_old == LUA_TTABLE;
 
+    if (is_table) s->table_bytes = size;
+    char *moved = reallocate(s, ptr, ptr == NULL ? 0 : size_old, size);
+
+    if (is_table && moved != NULL) memcpy(moved + size, &s->tables, sizeof s->tables);
+    s->tables += is_table;
     sandbox_set_preemptible(s, was);
     return moved;
 }
@@ -447,6 +468,7 @@ void sandbox_call_recipe(lua_State *L, int arguments, int results)
 {
     const bool was = sandbox_set_preemptible(sandbox_of(L), true);
 
+    sandbox_of(L)->hosts_recipe = true;
     lua_call(L, arguments, results);
     sandbox_set_preemptible(sandbox_of(L), was);
 }
@@ -572,6 +594,8 @@ void sandbox_push_compiled(lua_State *L, const char *name, struct bytes source)
 void sandbox_push_environment(lua_State *L)
 {
     lua_newtable(L);
+    lua_pushvalue(L, -1);
+    lua_setfield(L, -2, "_G");
     luaL_setmetatable(L, ENVIRONMENT);
 }
 

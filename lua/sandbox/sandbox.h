@@ -73,6 +73,9 @@ struct sandbox {
     uint64_t stall_first_ns;   /* the same for sandbox_check_stall() */
     uint64_t stall_ns_max;     /* of this run */
     uint64_t stall_tick_ns;    /* the coarse clock at its latest check */
+    size_t table_bytes;        /* the size of Lua's own structure for a table */
+    uint64_t tables;           /* how many have been created */
+    bool hosts_recipe;         /* sandbox_call_recipe() has been used; not so for a test file */
     volatile bool is_preemptible; /* B4 */
     volatile bool is_check_due;     /* a signal has arrived since the latest sandbox_check_stall() */
     volatile bool is_overdue;       /* the next instruction or signal ends the run */
@@ -185,6 +188,9 @@ static inline int sandbox_next(lua_State *L, int table)
     return lua_next(L, table);
 }
 
+/* A table that was created later has a greater serial number. */
+uint64_t sandbox_table_serial(lua_State *L, int table);
+
 void sandbox_put_off(lua_State *L); /* raises, as at the end of a budget */
 
 /* After a lua_pcall() of somebody else's code: sets `over` by its status, and raises again
@@ -196,7 +202,7 @@ void sandbox_push_compiled(lua_State *L, const char *name, struct bytes source);
 /* The same without a time limit, so that our own sources load on the slowest machine. */
 void sandbox_push_built_in(lua_State *L, const char *name, struct bytes source);
 
-/* Pushes an empty environment, through which the library is seen. */
+/* Pushes an environment that holds only `_G`, and through which the library is seen. */
 void sandbox_push_environment(lua_State *L);
 
 /* Which budget, and how much it is; appends. `over` is set. */

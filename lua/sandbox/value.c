@@ -4,13 +4,12 @@
 
 #include "core/base/utf8.h"
 #include "lua/sandbox/fault.h"
+#include "lua/sandbox/metatables.h"
 #include "lua/sandbox/nulls.h"
 
 static void make_mark(lua_State *L, const char *mark)
 {
     luaL_newmetatable(L, mark);
-    lua_pushboolean(L, 0);
-    lua_setfield(L, -2, "__metatable");
     lua_pop(L, 1);
 }
 
@@ -36,7 +35,7 @@ bool value_has_mark(lua_State *L, int index, const char *mark)
 {
     bool marked;
 
-    if (lua_type(L, index) != LUA_TTABLE || !lua_getmetatable(L, index)) return false;
+    if (lua_type(L, index) != LUA_TTABLE || !metatables_push_own(L, index)) return false;
     luaL_getmetatable(L, mark);
     marked = lua_rawequal(L, -1, -2);
     lua_pop(L, 2);

@@ -58,7 +58,11 @@ static const char *const ATOMS[] = { "nil", "true", "false", "null", "0", "1", "
     "math.mininteger", "''", "'a'", "'abc'", "'%'", "'\\0'", "'\\xff\\xfe'", "'/a'", "'/a/b'",
     "'/'", "'a.b'", "'%d%s%q'", "('x'):rep(1000)", "('x'):rep(100000)", "a", "b", "c", "t",
     "{}", "{1,2,3}", "{x=1}", "{within=5}", "{ttl=9}", "{[1]=1,[3]=3}", "array{}", "map{1}", "binary('x')", "args",
-    "tx", "tx.id", "tx.zxid", "string", "_ENV", "f", "...", "#t", "tostring", "pairs" };
+    "tx", "tx.id", "tx.zxid", "string", "_ENV", "f", "...", "#t", "tostring", "pairs",
+    "o", "o", "m", "_G", "next", "setmetatable({3,1,2}, m)", "setmetatable(array{}, m)",
+    "setmetatable(json.decode('{\"x\":null}'), m)", "{[{}]=1,[true]=2,[0.5]=3}" };
+static const char *const EVENTS[] = { "index", "index", "newindex", "len", "call", "eq", "lt", "le",
+    "add", "unm", "bor", "concat", "tostring", "pairs", "name", "metatable", "gc", "mode", "close" };
 static const char *const PATTERNS[] = { "'.-'", "'.*'", "'(a*)*'", "'%b()'", "'%f[%w]'",
     "'[^%s]+'", "'(.)(.)%1'", "'a?a?a?aaa'", "'.-.-.-b'", "'^x*$'", "'[a-'", "'%'", "'()'",
     "('a?'):rep(20)..('a'):rep(20)", "('('):rep(40)", "('.-'):rep(10)..'b'" };
@@ -69,11 +73,13 @@ static const char *const FUNCTIONS[] = { "string.byte", "string.char", "string.f
     "table.unpack", "utf8.char", "utf8.codepoint", "utf8.len", "utf8.offset", "math.abs",
     "math.floor", "math.fmod", "math.max", "math.min", "math.tointeger", "math.type",
     "math.ult", "assert", "error", "ipairs", "pairs", "pcall", "select", "tonumber",
-    "tostring", "type", "array", "map", "binary", "f" };
+    "tostring", "type", "array", "map", "binary", "f", "o", "next", "xpcall", "setmetatable",
+    "getmetatable", "rawget", "rawset", "rawequal", "rawlen", "json.encode", "msgpack.encode" };
 static const char *const METHODS[] = { "now", "exists", "get", "stat", "children", "first",
     "last", "next", "previous", "find", "owned", "create", "set", "delete", "touch",
     "place", "enter", "leave",
-    "delete_tree", "validate", "check", "fail", "call", "wait" };
+    "delete_tree", "validate", "check", "fail", "call", "wait", "log", "grant", "release",
+    "take_turn", "later" };
 static const char *const OPERATORS[] = { "+", "-", "*", "/", "//", "%", "^", "..", "==", "<",
     "<=", "~=", "and", "or", "&", "|", "~", "<<", ">>" };
 static const char *const NAMES[] = { "a", "b", "c", "t" };
@@ -180,18 +186,39 @@ static void guarded(struct script *s, const char *before, void (*middle)(struct 
     put(s, after);
 }
 
+/* The metatable `m` is already in use, by `o` and by the recipe itself. */
+static void metamethod(struct script *s)
+{
+    put(s, "m.__");
+    put(s, PICK(s, EVENTS));
+    put(s, " = ");
+    if (rng_below(&s->rng, 2) == 0) {
+        put(s, "function(...) ");
+        block(s);
+        put(s, " return ");
+        expression(s);
+        put(s, " end ");
+    } else {
+        expression(s);
+        put(s, " ");
+    }
+}
+
 static void statement(struct script *s)
 {
     if (++s->depth > 5) {
         s->depth--;
         return;
     }
-    switch (rng_below(&s->rng, 9)) {
+    switch (rng_below(&s->rng, 12)) {
     case 0: guarded(s, "for i = 1, (", expression, ") do ", " end "); break;
     case 1: guarded(s, "for k, v in pairs(", expression, ") do ", " end "); break;
     case 2: guarded(s, "while ", expression, " do ", " end "); break;
     case 3: guarded(s, "if ", expression, " then ", " end "); break;
     case 4: guarded(s, "pcall(function() local z = ", expression, " ", " end) "); break;
+    case 6: guarded(s, "for k, v in next, ", expression, " do ", " end "); break;
+    case 7:
+    case 8: metamethod(s); break;
     case 5:
         put(s, "t[");
         expression(s);
@@ -212,7 +239,8 @@ static void draw_script(struct script *s, uint64_t seed)
 {
     *s = (struct script){ .depth = 0 };
     rng_init(&s->rng, seed);
-    put(s, "local r = {} local a, b, c, t = 1, 'x', nil, {}\n"
+    put(s, "local m = {} local r, o = setmetatable({}, m), setmetatable({}, m)\n"
+           "local a, b, c, t = 1, 'x', nil, {}\n"
            "local function f(x) return f and x end\n"
            "function r.f(tx, args, ...)\n");
     s->len = s->len < SCRIPT_BYTES_MAX - 200 ? s->len : SCRIPT_BYTES_MAX - 200;

@@ -20,7 +20,7 @@ static const struct attack {
       "return #table.concat(t)", "over_budget: " },
     { "zero-length repetition", "return #(''):rep(1000000000000000000)", "0" },
     { "length of others", "table.insert(setmetatable({}, { __len = function() return 1e9 end }), "
-      "1, 1)", "a nil value (global 'setmetatable')" },
+      "1, 1)", FUEL },
 
     /* CVE-2014-5461: fixed parameters and many arguments beside them. */
     { "varargs", "local function g(a1,a2,a3,a4,a5,a6,a7,a8,a9,a10,a11,a12,a13,a14,a15,a16,a17,"

@@ -246,9 +246,8 @@ static void recursion_ends(void)
 static void nothing_dangerous_has_a_name(void)
 {
     static const char *const names[] = { "os", "io", "debug", "package", "load",
-        "loadstring", "loadfile", "dofile", "collectgarbage", "coroutine", "setmetatable",
-        "getmetatable", "rawget", "rawset", "rawequal", "rawlen", "next", "xpcall", "print",
-        "warn", "_G", "_VERSION", "newproxy", "getfenv", "setfenv", "string.dump",
+        "loadstring", "loadfile", "dofile", "collectgarbage", "coroutine", "print",
+        "warn", "_G.load", "newproxy", "getfenv", "setfenv", "string.dump",
         "math.random", "math.randomseed", "utf8.codes", "utf8.charpattern" };
     char body[100];
 
@@ -276,6 +275,7 @@ static void one_run_cannot_poison_the_next(void)
     static const char *const attempts[] = {
         "string.upper = function() return 'evil' end",
         "string.evil = 1",
+        "rawset(string, 'upper', error)",
         "table.insert(string, 'evil')",
         "table.insert(math, 'evil')",
         "tx.get = nil",
@@ -480,7 +480,7 @@ static void pairs_goes_in_a_fixed_order(void)
             "for k in pairs(t) do if last and (type(k) == type(last) and k <= last "
             "or type(k) ~= type(last) and type(k) ~= 'string') then return n end "
             "last = k end end return 'good'"), "\"good\"");
-    OK(has(run("for k in pairs({ [1.5] = 1 }) do end"), "must be integers or strings"));
+    OK(has(run("for k in pairs({ [type] = 1 }) do end"), "no fixed order"));
     bench_fini(&b);
 }
 

@@ -158,6 +158,18 @@ check_says "a method of tx with a dot and an unknown field are told" 1 \
 y:3: get is a method of tx: call it with a colon, not a dot
 y:6: usr is not a field of tx: the fields are caller, id, session, user and zxid
 "
+cat > "$dir/y.lua" <<'END'
+util = util or {}
+first, second = table.unpack or unpack, math.pow or jit
+function helper() return first, second, util.math.pow end
+function util:get() return self, helper() end
+function util.wrong() late = late or 1 end
+return util
+END
+check_says "methods, globals of the top level and tests for features are accepted" 1 \
+    "y:5: late is assigned as a global: declare it with \`local\`
+y:5: late is not defined in the sandbox in which recipes run
+"
 printf '\377\376r\0' > "$dir/y.lua"
 check_says "a file of another encoding is told as that" 1 "y:1: the file is UTF-16: save it as UTF-8
 "
