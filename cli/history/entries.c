@@ -7,6 +7,8 @@
 #include "cli/history/sources.h"
 #include "core/archive/replay.h"
 
+enum { BARE_AGE_MAX = 86400 };
+
 int moment_parse(const struct options *o, struct moment *m)
 {
     const char *text = o->text[FLAG_AT];
@@ -14,15 +16,21 @@ int moment_parse(const struct options *o, struct moment *m)
     uint64_t ago_ms;
     int64_t time_ms;
 
-    m->field = "zxid";
-    if (options_read_number(text, 1, INT64_MAX, &m->value)) return 0;
+    *m = (struct moment){ .field = "zxid" };
+    if (strncmp(text, "zxid:", 5) == 0 &&
+        options_read_number(text + 5, 1, INT64_MAX, &m->value))
+        return 0;
+    if (options_read_number(text, 1, INT64_MAX, &m->value)) {
+        m->may_be_age = m->value <= BARE_AGE_MAX;
+        return 0;
+    }
     if (options_read_duration(text, 1, now_ms - 1, &ago_ms)) {
         time_ms = (int64_t) (now_ms - ago_ms);
     } else if (!replay_parse_time(text, &time_ms)) {
         return report_usage(o->command, "--at needs a zxid, an age such as 10m, or %s",
                             replay_time_advice(text).text);
     }
-    *m = (struct moment){ "time_ms", (uint64_t) time_ms };
+    *m = (struct moment){ .field = "time_ms", .value = (uint64_t) time_ms };
     return 0;
 }
 
@@ -118,7 +126,7 @@ static void take_page(void *ctx, const msgpack_object *result)
 {
     struct paging *p = ctx;
 
-    p->entries->is_partial |= field_is_true(result, "partial");
+    p->entries->is_partial |= field_is_true(result, "omitted");
     p->at = (struct page_start){ field_uint(result, "before"),
                                  field_uint(result, "before_index") };
     p->more = true;

@@ -7,6 +7,7 @@
 struct moment {
     const char *field; /* "zxid" or "time_ms", as the protocol names it */
     uint64_t value;
+    bool may_be_age; /* it is a bare number, and so small that it may lack a unit */
 };
 
 /* Reads --at. Returns 0, or prints the mistake and returns the exit status. */

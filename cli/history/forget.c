@@ -32,6 +32,13 @@ static bool has_no_history(const struct options *o, struct remote *remote)
     return entries_read(o, remote, &e) == 0 && !has_change && !e.is_partial;
 }
 
+static bool is_mistyped(const struct options *o, struct remote *remote)
+{
+    return !options_given(o, FLAG_FORCE) && has_no_history(o, remote) &&
+           ask_about(o, remote, METHOD_STAT, bytes_str(o->words[0]), NULL, NULL) ==
+               ERR_NO_NODE;
+}
+
 /* Appends the configuration's path and a hash of the version's value. */
 static void note_version(void *versions, const struct walked_node *n)
 {
@@ -98,14 +105,16 @@ int command_forget(const struct options *o)
 
     if (code != 0) return ask_fail(o, code, remote.message);
     remote_hold(&remote);
-    const bool is_unknown = has_no_history(o, &remote);
-
+    if (is_mistyped(o, &remote)) {
+        snprintf(remote.message, sizeof remote.message,
+                 "%s does not exist, and has no recorded change: check the path, or pass "
+                 "--force",
+                 escape_text(bytes_str(o->words[0])).text);
+        return history_conclude(o, &remote, ERR_NO_NODE, &text);
+    }
     ask_init_with(&a, o, METHOD_HISTORY_ERASE, true, bytes_str(o->words[0]));
     ask_switch(&a, FLAG_RECURSIVE, "recursive");
     code = ask_send_once(&a, &remote, ask_print_json, &printer);
-    if (code == 0 && is_unknown)
-        report_note(o->command,
-                    "no changes were recorded for this path: check its spelling");
     if (code == 0) code = check_configurations(o, &remote);
     return history_conclude(o, &remote, code, &text);
 }

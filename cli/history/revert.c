@@ -1,6 +1,7 @@
 /* revert.c -- `tidelock revert`: reads the operator's choice, and reports what was left as it is. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/commands.h"
 #include "cli/common/ask.h"
@@ -10,6 +11,7 @@
 #include "cli/history/revert_plan.h"
 #include "core/base/escape.h"
 #include "core/base/limits.h"
+#include "core/tree/path.h"
 
 /* --- the outcome --- */
 
@@ -98,11 +100,35 @@ static int report_outcome(struct plan *p)
 
 /* --- the command --- */
 
+static bool deletes(const struct undo *u)
+{
+    return undo_applies(u) && !u->is_done && !u->target.exists;
+}
+
+static bool deletes_subtree(const struct plan *p)
+{
+    bool found = deletes(plan_find(p, bytes_str(p->o->words[0])));
+
+    for (size_t i = 0; !found && i < p->count; i++)
+        found = deletes(p->undos[i]) &&
+                deletes(plan_find(p, path_parent(bytes_str(p->undos[i]->path))));
+    return found;
+}
+
+/* Some clusters have small zxids. A script has its number from the server, but a person may mean an age. */
+static void doubt_moment(struct plan *p)
+{
+    p->needs_consent = p->scope.at.may_be_age && !p->is_preview &&
+                       (isatty(STDIN_FILENO) == 1 || deletes_subtree(p));
+    p->is_preview |= p->needs_consent;
+}
+
 static int revert(struct plan *p)
 {
     int code = plan_read(p);
 
     if (code == 0) code = plan_check(p);
+    if (code == 0) doubt_moment(p);
     if (code == 0) code = plan_write(p);
     if (code == 0) return report_outcome(p);
     if (p->written_count > 0)
@@ -147,6 +173,23 @@ static int propose(const struct options *o, struct revert_scope *scope)
     return options_given(o, FLAG_DRY_RUN) ? CLI_OK : status == 0 ? -1 : status;
 }
 
+static int run_to_moment(struct plan *p)
+{
+    struct plan agreed = { .o = p->o, .scope.at = { "zxid", p->scope.at.value, false } };
+    const uint64_t number = p->scope.at.value;
+    char flag[48];
+    int status = run(p);
+
+    if (status != 0 || !p->needs_consent || p->written_count == 0) return status;
+    report_note(p->o->command,
+                "--at %" PRIu64 " names a zxid; for an age, write %" PRIu64 "s or %" PRIu64
+                "m",
+                number, number, number);
+    snprintf(flag, sizeof flag, "--at zxid:%" PRIu64, number);
+    status = confirm_undo(p->o, flag);
+    return status != 0 ? status : run(&agreed);
+}
+
 static int parse_change(const struct options *o, struct revert_scope *scope)
 {
     const char *text = o->words[1], *dots = strstr(text, "..");
@@ -173,8 +216,9 @@ int command_revert(const struct options *o)
     struct plan p = { .o = o, .is_preview = options_given(o, FLAG_DRY_RUN) };
     int status;
 
-    if (o->words_count > 1) status = parse_change(o, &p.scope);
-    else if (options_given(o, FLAG_AT)) status = moment_parse(o, &p.scope.at);
-    else return (status = propose(o, &p.scope)) >= 0 ? status : run(&p);
-    return status != 0 ? status : run(&p);
+    if (o->words_count > 1)
+        return (status = parse_change(o, &p.scope)) != 0 ? status : run(&p);
+    if (options_given(o, FLAG_AT))
+        return (status = moment_parse(o, &p.scope.at)) != 0 ? status : run_to_moment(&p);
+    return (status = propose(o, &p.scope)) >= 0 ? status : run(&p);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/common/ask.h"
 #include "cli/common/confirm.h"
 #include "cli/common/fields.h"
 #include "cli/common/nodes_walk.h"
@@ -194,6 +195,7 @@ static bool take_after_moment(void *ctx, const msgpack_object *entry)
 {
     struct plan *p = ctx;
 
+    p->has_entries |= !entry_is(entry, "gap");
     if (field_uint(entry, p->scope.at.field) <= p->scope.at.value) return false;
     if (!entry_is_change(entry)) return take_loss(p, entry);
     take_change(p, entry, true);
@@ -342,6 +344,10 @@ static int check_history(struct plan *p)
     if (p->is_incomplete)
         return plan_refuse(p, ERR_LAGGED, top,
                            "has an incomplete history: see `tidelock history`");
+    if (p->scope.at.field != NULL && !p->has_entries &&
+        ask_about(p->o, &p->remote, METHOD_STAT, bytes_str(top), NULL, NULL) == ERR_NO_NODE)
+        return plan_refuse(p, ERR_NO_NODE, top,
+                           "does not exist, and has no recorded change");
     if (p->scope.at.field != NULL || p->change.is_found) return 0;
     if (p->erased.len > 0)
         return plan_refuse(p, ERR_LAGGED, top,

@@ -93,6 +93,7 @@ struct plan {
     struct revert_scope scope;
     bool is_recursive; /* of the search */
     bool is_preview;
+    bool needs_consent; /* the moment is in doubt, so the plan has become a preview */
 
     void *by_path; /* a tsearch() tree of `undos` */
     struct undo **undos;
@@ -105,7 +106,7 @@ struct plan {
         bool is_found, is_traced, may_have_more;
         uint64_t session, zxid, time_ms; /* of the earliest step */
     } change;
-    bool is_incomplete, is_hidden, lacks_moment;
+    bool is_incomplete, is_hidden, lacks_moment, has_entries;
 
     struct buf parent; /* the last one that was looked up, for its other children */
     bool is_parent_lost;

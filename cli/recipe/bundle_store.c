@@ -379,7 +379,8 @@ static int preview(struct folder_store *s, uint64_t newest, uint64_t *zxid)
     return status;
 }
 
-int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t *zxid)
+int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t *zxid,
+                    bool was_proposed)
 {
     int status = 0, code;
     struct folder_store *s = begin(o, f, &status);
@@ -390,6 +391,10 @@ int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t *z
     if (code == 0) code = apply_stamps(s);
     for (size_t i = 0; i < f->count; i++) {
         if (s->stand[i].since > newest) newest = s->stand[i].since;
+    }
+    if (code == 0 && was_proposed && newest != *zxid + 1) {
+        drop(s);
+        return recipe_fail_deployed(o);
     }
     const uint64_t target = *zxid != 0 || newest == 0 ? *zxid : newest - 1;
 

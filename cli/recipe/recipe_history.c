@@ -241,54 +241,87 @@ static int rollback(const struct options *o, struct remote *remote, const char *
     return status != 0 ? status : restore(o, remote, path, zxid);
 }
 
-/* Shows the previous version. Returns the exit status. */
-static int propose(const struct options *o, uint64_t *zxid)
+int recipe_fail_deployed(const struct options *o)
+{
+    report_note(o->command, "%s was deployed again meanwhile, so nothing was changed", o->words[0]);
+    return CLI_CONFLICT;
+}
+
+/* Finds the previous version, and the node that it would replace. Returns the exit status. */
+static int find_previous(const struct options *o, uint64_t *zxid, struct fetched_node *now)
 {
     struct remote remote;
     int code = remote_open(&remote, o, 0), status;
 
     if (code != 0) return ask_fail(o, code, remote.message);
-    code = find_newest(o, &remote, zxid);
+    code = fetch_node(o, &remote, now, SCRIPT_DIRECTORY "/%s", o->words[0]);
+    buf_fini(&now->data);
+    if (code == 0 || code == ERR_NO_NODE) code = find_newest(o, &remote, zxid);
     if (code == 0 || code == ERR_NO_NODE)
         status = migration_reject_late_abort(o, &remote, bytes_str(o->words[0]), 0, *zxid);
     else status = ask_fail(o, code, remote.message);
-    if (status == 0 && *zxid == 0) status = fail_no_version(o);
     remote_close(&remote);
-    if (status == 0)
-        report_note(o->command, "%s would return to its previous version, %llu", o->words[0],
-                    (unsigned long long) *zxid);
-    return status;
+    return status == 0 && *zxid == 0 ? fail_no_version(o) : status;
+}
+
+/* The rollback replaces only the version that the operator has seen, also as a printed command. */
+static int propose(const struct options *o)
+{
+    struct options named = *o;
+    struct fetched_node seen = { 0 }, now = { 0 };
+    char change[24], version[24];
+    uint64_t zxid = 0;
+    int status = find_previous(o, &zxid, &seen);
+
+    if (status != 0) return status;
+    snprintf(change, sizeof change, "%llu", (unsigned long long) zxid);
+    snprintf(version, sizeof version, "%llu", (unsigned long long) seen.version);
+    report_note(o->command, "%s would return to its previous version, %s", o->words[0], change);
+    named.words[named.words_count++] = change;
+    if (seen.mzxid != 0 && !options_given(o, FLAG_VERSION)) {
+        named.given |= FLAG_BIT(VERSION);
+        named.text[FLAG_VERSION] = version;
+        named.number[FLAG_VERSION] = seen.version;
+    }
+    status = confirm_undo(&named, change);
+    if (status == 0) status = find_previous(o, &zxid, &now);
+    if (status == 0 && now.mzxid != seen.mzxid) status = recipe_fail_deployed(o);
+    return status != 0 ? status : recipe_with(&named, SESSION_TIMEOUT_DEFAULT_MS, rollback);
 }
 
 /* With *zxid 0, it only shows what would be restored, and sets *zxid unless that is nothing. */
-static int rollback_folder(const struct options *o, uint64_t *zxid)
+static int rollback_folder(const struct options *o, uint64_t *zxid, bool was_proposed)
 {
     struct bundle *f = mem_zalloc(sizeof *f);
     int status = bundle_open(o, o->words[0], f);
 
-    if (status == 0) status = bundle_rollback(o, f, zxid);
+    if (status == 0) status = bundle_rollback(o, f, zxid, was_proposed);
     bundle_close(f);
     free(f);
     return status;
 }
 
+static int propose_folder(const struct options *o)
+{
+    char change[24];
+    uint64_t zxid = 0;
+    int status = rollback_folder(o, &zxid, false);
+
+    if (status != 0 || zxid == 0) return status;
+    snprintf(change, sizeof change, "%llu", (unsigned long long) zxid);
+    status = confirm_undo(o, change);
+    return status != 0 ? status : rollback_folder(o, &zxid, true);
+}
+
 /* A recipe has no slash in its name, so ./NAME is the folder. */
 int command_recipe_rollback(const struct options *o)
 {
-    const bool is_folder = strchr(o->words[0], '/') != NULL;
-    struct options named = *o;
-    char text[24];
     uint64_t zxid;
-    int status = read_zxid(o, &zxid);
+    const int status = read_zxid(o, &zxid);
 
-    if (status == 0 && zxid == 0 && (is_folder || recipe_name_is_legal(bytes_str(o->words[0])))) {
-        status = is_folder ? rollback_folder(o, &zxid) : propose(o, &zxid);
-        if (status != 0 || zxid == 0) return status;
-        snprintf(text, sizeof text, "%llu", (unsigned long long) zxid);
-        named.words[named.words_count++] = text;
-        status = confirm_undo(o, text);
-    }
     if (status != 0) return status;
-    return is_folder ? rollback_folder(o, &zxid)
-                     : recipe_with(&named, SESSION_TIMEOUT_DEFAULT_MS, rollback);
+    if (strchr(o->words[0], '/') != NULL)
+        return zxid == 0 ? propose_folder(o) : rollback_folder(o, &zxid, false);
+    if (zxid == 0 && recipe_name_is_legal(bytes_str(o->words[0]))) return propose(o);
+    return recipe_with(o, SESSION_TIMEOUT_DEFAULT_MS, rollback);
 }

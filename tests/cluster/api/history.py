@@ -113,7 +113,10 @@ def a_reader_sees_who_and_when_but_no_past_value():
     with cluster.connect("web") as web, cluster.connect("reader") as c:
         first = web.call("create", "/app/motd", b"secret")["zxid"]
         second = web.call("set", "/app/motd", b"hello")["zxid"]
-        changes = c.call("history", "/app/motd")["changes"]
+        page = c.call("history", "/app/motd")
+        changes = page["changes"]
+        same((page["partial"], page["omitted"]), (True, False))
+        same(cluster.cli("history", "/app/motd", user="reader")[0], 0)
         same([(e["user"], e["hidden"], "old" in e or "new" in e) for e in changes],
              [("web", True, False)] * 2)
         same(refusal(c, "history.get", "/app/motd", zxid=first), "not_permitted")
@@ -243,7 +246,14 @@ def forget_succeeds_only_when_a_configuration_has_lost_its_old_versions():
     cluster.cli("config", "put", "/app/settings", "clean", "--keep", "1", check=True)
     same(cluster.cli("forget", "/app/settings"), (0, ""))
     assert "letmein" not in repr(history("/app", recursive=True))
-    assert "no changes were recorded" in cluster.cli("forget", "/app/setings", check=True)[1]
+
+
+@rule
+def a_mistyped_path_is_an_error():
+    for words in (["forget"], ["forget"], ["revert", "--at", "1ms"], ["forget", "--recursive"],
+                  ["revert", "--at", "1ms", "--recursive"]):
+        same(cluster.cli(*words, "/app/setings")[0], 4, words)
+    same(cluster.cli("forget", "/app/setings", "--force"), (0, ""))
 
 
 @rule

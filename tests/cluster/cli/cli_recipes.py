@@ -5,6 +5,7 @@ are read line by line, and ended by a signal.
 """
 import json
 import os
+import pty
 import signal
 import subprocess
 import sys
@@ -106,6 +107,53 @@ def old_versions_are_listed_and_come_back():
     prints("v 0\n", *named("recipe", "rollback", "v"))
     prints("1\n", "call", "v.f")
     prints("", "recipe", "rm", "v")
+
+
+def answer_yes(*args, meanwhile=lambda: None):
+    """Runs a command on a terminal, and returns its status."""
+    ours, theirs = pty.openpty()
+    process = subprocess.Popen([TIDELOCK, *args], stdin=theirs, stdout=subprocess.PIPE,
+                               stderr=subprocess.PIPE, text=True)
+    adopt(process.pid)
+    assert any("this is `" in line for line in process.stderr), "it has not asked"
+    meanwhile()
+    os.write(ours, b"y\n")
+    status = finish(process)[0]
+    os.close(ours)
+    os.close(theirs)
+    return status
+
+
+@rule
+def a_rollback_spares_a_deployment_that_is_made_while_it_asks():
+    os.mkdir(os.path.join(folder, "raced"))
+
+    def deploy(n):
+        same(cli("recipe", "put", source("raced/w.lua", numbered(n)))[0], OK)
+    for name in ("w", os.path.join(folder, "raced")):
+        deploy(1)
+        deploy(2)
+        same(answer_yes("recipe", "rollback", name, meanwhile=lambda: deploy(3)), CONFLICT)
+        prints("3\n", "call", "w.f")
+        same(answer_yes("recipe", "rollback", name), OK)
+        prints("2\n", "call", "w.f")
+    printed = named("recipe", "rollback", "w")
+    deploy(4)
+    same(cli(*printed)[0], CONFLICT)
+    prints("", "recipe", "rm", "w")
+
+
+@rule
+def a_small_number_is_not_taken_for_a_zxid_without_asking():
+    with Connection(cluster.addresses[0]) as c:
+        before = c.call("create", "/early", b"1")["zxid"]
+        after = c.call("create", "/late/a", b"1", parents=True)["zxid"]
+        c.call("set", "/late/a", b"2")
+    same(answer_yes("revert", "/late", "--recursive", "--at", str(after)), OK)
+    prints("1", "get", "/late/a")
+    command = named("revert", "/late", "--recursive", "--at", str(before))
+    prints("1", "get", "/late/a")
+    prints("delete /late/a\ndelete /late\n", *command)
 
 
 @rule

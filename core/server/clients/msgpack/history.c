@@ -150,7 +150,7 @@ static void answer_page(struct conn *c, const struct asked *a)
     const struct history_query *q = &a->read.query;
     struct list_out changes = { 0 };
     struct history_record r, last = { 0 };
-    bool is_partial = false;
+    bool omits = false, is_partial = false;
 
     for (struct reader all = reader_of(buf_bytes(&q->found)); record_peek(&all, &r);
          last = r) {
@@ -162,14 +162,16 @@ static void answer_page(struct conn *c, const struct asked *a)
         if (shows)
             put_entry(&changes.items, &r, q->search.path, sight == HISTORY_SHOWS_VALUES);
         changes.count += shows;
-        is_partial |= !shows;
+        omits |= !shows;
+        is_partial |= !shows || (sight != HISTORY_SHOWS_VALUES && r.kind <= RECORD_DELETE);
     }
     struct buf *out = conn_out(c);
 
     rpc_response_begin(out, a->msgid);
-    pack_map(out, 4u + 2u * q->more);
+    pack_map(out, 5u + 2u * q->more);
     put_list(out, "changes", &changes);
     put_bool(out, "partial", is_partial);
+    put_bool(out, "omitted", omits);
     put_bool(out, "more", q->more);
     put_uint(out, "zxid", q->search.zxid);
     if (!q->more) return;
