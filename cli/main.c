@@ -53,7 +53,7 @@ static const struct command commands[] = {
       FLAG_BIT(AT) | FLAG_BIT(RECURSIVE) | FLAG_BIT(DRY_RUN) | FLAG_BIT(GUARD),
       1, 2, false, command_revert },
     { TOPIC_NODES, "forget", "PATH", "erase a node's history on every server", FORGET_HELP,
-      FLAG_BIT(RECURSIVE) | FLAG_BIT(GUARD), 1, 1, false, command_forget },
+      FLAG_BIT(RECURSIVE) | FLAG_BIT(GUARD) | FLAG_BIT(FORCE), 1, 1, false, command_forget },
     { TOPIC_NODES, "quota", "[PATH]", "set a quota on a subtree, or list quotas",
       QUOTA_HELP, FLAG_BIT(QUOTA_NODES) | FLAG_BIT(QUOTA_BYTES) | FLAG_BIT(GUARD),
       0, 1, false, command_quota },
@@ -81,7 +81,7 @@ static const struct command commands[] = {
       FLAG_BIT(EXPLAIN) | FLAG_BIT(LOG) | FLAG_BIT(FILE), 1, 2, false, command_call },
     { TOPIC_COORDINATION, "lock", "PATH ... -- COMMAND ...",
       "run a command while holding a lock", LOCK_HELP, FLAG_BIT(WAIT) |
-      FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(HOLDERS) | FLAG_BIT(SHARED) |
+      FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(HOLDERS) | FLAG_BIT(SHARED) | FLAG_BIT(LABEL) |
       FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | FLAG_BIT(MAX_HOLD) | FLAG_BIT(CALL) | HOLD_FLAGS,
       0, OPTIONS_WORDS_MAX, true, command_lock },
     { TOPIC_COORDINATION, "elect", "PATH -- COMMAND ...",
@@ -137,7 +137,7 @@ static const struct command commands[] = {
       FLAG_BIT(ONLY), 1, 2, false, command_recipe_test },
     { TOPIC_RECIPES, "recipe explore", "FILE|DIR [TESTS]",
       "run a recipe's calls in many orders to find concurrency bugs", RECIPE_EXPLORE_HELP,
-      FLAG_BIT(STEPS) | FLAG_BIT(SEEDS) | FLAG_BIT(SEARCH_SECONDS) | FLAG_BIT(FROM) |
+      FLAG_BIT(STEPS) | FLAG_BIT(SEEDS) | FLAG_BIT(SECONDS) | FLAG_BIT(FROM) |
       FLAG_BIT(COVERAGE) | FLAG_BIT(SEED) | FLAG_BIT(ONLY) | FLAG_BIT(PROGRESS), 1, 2, false,
       command_recipe_explore },
     { TOPIC_RECIPES, "recipe doc", "NAME|FILE", "print the documentation of a recipe",

@@ -49,6 +49,7 @@ local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
                               "normal release causes no delay." }
 local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX, unit = "milliseconds",
                            doc = "The maximum hold time: the holder loses the lock after this many milliseconds." }
+local LABEL <const> = { "string?", max = 100, doc = "A text that `tidelock locks` shows, such as a request's ID." }
 local REMAINING <const> = { "natural?", doc = "The milliseconds until `max_hold` ends, if it was set." }
 
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
@@ -104,6 +105,7 @@ lock.about.acquire = {
                         "acquisition needs its own release." },
     delay = DELAY,
     max_hold = MAX_HOLD,
+    label = LABEL,
   },
   result = { "record?", doc = "Nil if you passed `try = true` and the call could not acquire the lock " ..
                               "immediately.", fields = {
@@ -183,6 +185,7 @@ lock.about.acquire_all = {
     try = TRY,
     delay = DELAY,
     max_hold = MAX_HOLD,
+    label = LABEL,
   },
   result = { "record?", doc = "Nil if you passed `try = true` and the call could not acquire the lock " ..
                               "immediately.", fields = {

@@ -37,6 +37,7 @@ local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead o
 local DELAY <const> = { "natural?", max = 60000, unit = "milliseconds",
                         doc = "The lock delay, in milliseconds (default 5000). If the holder loses the lock, calls " ..
                               "that it excluded wait this much longer." }
+local LABEL <const> = { "string?", max = 100, doc = "A text that `tidelock locks` shows, such as a request's ID." }
 local NOT_HELD <const> = "The token holds no read lock to upgrade, or no write lock to downgrade."
 local HELD_AGAIN <const> = { doc = "The session has acquired the lock more than once (reentrantly). Release the " ..
                                    "extra acquisitions first.",
@@ -120,6 +121,7 @@ rwlock.about.read = {
     try = TRY,
     reentrant = { "boolean?",
                   doc = "If true, a session that holds the read or write lock acquires it again, in the same mode." },
+    label = LABEL,
     delay = DELAY,
   },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
@@ -138,6 +140,7 @@ rwlock.about.write = {
     try = TRY,
     reentrant = { "boolean?",
                   doc = "If true, a session that already holds the write lock acquires it again." },
+    label = LABEL,
     delay = DELAY,
   },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..

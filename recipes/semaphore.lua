@@ -114,6 +114,7 @@ semaphore.about.acquire = {
     limit = { "natural?", min = 1, doc = "The total number of permits. The first caller must set it." },
     weight = { "natural?", min = 1, doc = "The number of permits to acquire (default 1)." },
     try = { "boolean?", doc = "If true, the call returns nil instead of waiting for permits." },
+    label = { "string?", max = 100, doc = "A text that `tidelock locks` shows, such as a request's ID." },
     delay = DELAY,
   },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..

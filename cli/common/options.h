@@ -50,6 +50,7 @@
       "if the grant is lost, wait this long before freeing it (default 5s)")                \
     X(MAX_HOLD, "max-hold", "DURATION", NUMBER, 100, 2500000000,                            \
       "stop the command and release the lock after this time (default: no limit)")          \
+    X(LABEL, "label", "TEXT", TEXT, 0, 0, "a text that `tidelock locks` shows for this holder") \
     X(SESSION_TIMEOUT, "session-timeout", "DURATION", NUMBER, 1000, 600000,                 \
       "session timeout (default 10s)")                                                      \
     X(STOP_TIMEOUT, "stop-timeout", "DURATION", NUMBER, 0, UINT32_MAX,                      \
@@ -107,7 +108,8 @@
       "number of connections, each with a session (default 1)")                             \
     X(DEPTH, "depth", "D", NUMBER, 1, 4096, "requests in flight per client (default 1)")    \
     X(SIZE, "size", "B", NUMBER, 0, 1048576, "value size in bytes (default 100)")           \
-    X(SECONDS, "seconds", "S", NUMBER, 1, 86400, "duration of the measurement (default 10)") \
+    X(SECONDS, "seconds", "S", NUMBER, 1, 86400,                                            \
+      "duration of a benchmark (default 10), or of each search for concurrency bugs")       \
     X(WARMUP, "warmup", "DURATION", NUMBER, 0, 3600000,                                     \
       "warm-up time before the measurement (default 3s)"  )                                 \
     X(KEYS, "keys", "N", NUMBER, 1, 10000000,                                               \
@@ -165,8 +167,6 @@
       "try all orderings of up to N steps (default 10, limited to 50000 orderings)")        \
     X(SEEDS, "seeds", "N", NUMBER, 0, 1000000000,                                           \
       "also try N random orderings, each 10 to 30 steps long (default 2000)")               \
-    X(SEARCH_SECONDS, "seconds", "S", NUMBER, 1, 86400,                                     \
-      "spend S seconds on each search for concurrency bugs")                                \
     X(FROM, "from", "FILE|DIR", TEXT, 0, 0,                                                 \
       "also test the upgrade from the older recipe version in FILE or DIR")                           \
     X(COVERAGE, "coverage", NULL, SWITCH, 0, 0, "print the source lines that never ran")    \

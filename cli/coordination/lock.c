@@ -48,8 +48,13 @@ static void pack_max_hold(struct buf *params, const struct options *o)
 /* --wait 0 does not wait at all; a lock that is not free is then answered with nil. */
 static void pack_acquire(struct buf *params, const struct options *o)
 {
-    pack_map(params, 3u + options_given(o, FLAG_HOLDERS) + options_given(o, FLAG_MAX_HOLD));
+    pack_map(params, 3u + options_given(o, FLAG_HOLDERS) + options_given(o, FLAG_MAX_HOLD) +
+                         options_given(o, FLAG_LABEL));
     pack_paths(params, o);
+    if (options_given(o, FLAG_LABEL)) {
+        pack_cstr(params, "label");
+        pack_cstr(params, o->text[FLAG_LABEL]);
+    }
     pack_max_hold(params, o);
     pack_cstr(params, "try");
     pack_bool(params, options_number(o, FLAG_WAIT, 1) == 0);
@@ -132,10 +137,11 @@ static int hold_declared(const struct options *o)
     const char *why = o->words_count > 1 ? "there are several" : try_pack_call(&unused, o);
 
     buf_fini(&unused);
-    if (!is_plain_lock(o) || options_given(o, FLAG_MAX_HOLD) || options_given(o, FLAG_DELAY)) {
+    if (!is_plain_lock(o) || options_given(o, FLAG_MAX_HOLD) || options_given(o, FLAG_DELAY) ||
+        options_given(o, FLAG_LABEL)) {
         return report_usage(o->command,
                             "--call cannot be combined with --limit, --shared, --exclusive, "
-                            "--delay or --max-hold; pass the function's own arguments");
+                            "--delay, --max-hold or --label; pass the function's own arguments");
     }
     if (why != NULL) {
         return report_usage(o->command,

@@ -195,6 +195,9 @@ static void put_session(struct buf *out, const msgpack_object *party,
 {
     buf_printf(out, "session %" PRIu64, field_uint(party, "session"));
     session_owners_put(owners, field_uint(party, "session"), out);
+    if (field_bytes(party, "label").len == 0) return;
+    buf_put_text(out, ", label ");
+    escape_put(out, field_bytes(party, "label"));
 }
 
 static void put_holders(struct buf *out, const char *indent, const msgpack_object *result,

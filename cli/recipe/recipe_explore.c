@@ -153,7 +153,7 @@ int command_recipe_explore(const struct options *o)
     e->options = (struct explore_options){
         .depth = optional_number(o, FLAG_STEPS),
         .seeds = optional_number(o, FLAG_SEEDS),
-        .time_ms_max = options_number(o, FLAG_SEARCH_SECONDS, 0) * 1000,
+        .time_ms_max = options_number(o, FLAG_SECONDS, 0) * 1000,
         .lists_missed_lines = options_given(o, FLAG_COVERAGE),
         .progress =
             e->is_terminal || options_given(o, FLAG_PROGRESS) ? show_progress : NULL,

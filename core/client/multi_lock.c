@@ -8,7 +8,8 @@ static const char *check_arguments(const char *const *paths, size_t count,
 {
     if (paths == NULL || count == 0 || count > TL_LOCKS_MAX)
         return "the number of lock paths must be between 1 and 64";
-    if (o->size != sizeof *o) return "options.size must be sizeof(tl_lock_options)";
+    if (o->size != sizeof *o && o->size != offsetof(tl_lock_options, label))
+        return "options.size must be sizeof(tl_lock_options)";
     if (count > 1 && (o->flags & TL_REENTRANT) != 0)
         return "a reentrant lock cannot be acquired together with other locks";
     if (o->max_hold_ms != 0 && watcher == NULL)
@@ -19,7 +20,8 @@ static const char *check_arguments(const char *const *paths, size_t count,
 static void build_acquire(struct client_call *call, tl_client *c, const char *const *paths,
                           size_t count, const tl_lock_options *o)
 {
-    const uint32_t more = 0u + (o->delay_ms != 0) + (o->max_hold_ms != 0);
+    const char *label = o->size == sizeof *o ? o->label : NULL;
+    const uint32_t more = 0u + (o->delay_ms != 0) + (o->max_hold_ms != 0) + (label != NULL);
 
     if (count == 1) {
         call_acquire(call, c, &LOCK_ACQUIRE, paths[0], more, o->flags);
@@ -36,6 +38,7 @@ static void build_acquire(struct client_call *call, tl_client *c, const char *co
         pack_uint(call_member(call, "delay"), o->delay_ms == TL_NO_DELAY ? 0 : o->delay_ms);
     }
     if (o->max_hold_ms != 0) pack_uint(call_member(call, "max_hold"), o->max_hold_ms);
+    if (label != NULL) pack_cstr(call_member(call, "label"), label);
     call_wait_limit(call, o->wait_ms);
 }
 

@@ -1062,6 +1062,7 @@ typedef struct tl_lock_options {
     uint32_t max_hold_ms; /* the locks are lost this long after they were granted; 0: never */
     tl_lock_end_fn on_end; /* of the watcher; may be NULL */
     void *ctx;
+    const char *label; /* `tidelock locks` shows it; may be NULL */
 } tl_lock_options;
 
 /* Acquires all `count` locks or none; locks[i] is the grant of paths[i], and all have one token.

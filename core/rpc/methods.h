@@ -317,11 +317,11 @@ enum method_needs {
       "request succeeds even if the watch does not exist.") \
     M(HISTORY, "history", NODES, V(path, p), \
       V(recursive, b) V(limit, u) V(before, u) V(before_index, u) READS, \
-      "{changes: [{kind, path, zxid, time_ms, ...}], partial, more, before, before_index, zxid}", \
+      "{changes: [{kind, path, zxid, time_ms, ...}], partial, omitted, more, before, before_index, zxid}", \
       "Lists the recorded changes of a node, or with `recursive` of its subtree, the newest " \
       "first. The node need not exist. A page has at most `limit` entries (default: 100, at " \
       "most 256). While `more` is true, pass the result's `before` and `before_index` as " \
-      "options. `partial` is true if entries were omitted because the user may not read them.\n\n" \
+      "options. `partial` is true if permissions hide values or entries, and `omitted` if entries.\n\n" \
       "| `kind` | Meaning | Further fields |\n" \
       "|---|---|---|\n" \
       "| `create`, `set`, `delete` | A change. | `user`, `client` and `recipe` (empty if " \
@@ -557,14 +557,14 @@ enum method_needs {
       "- `replaced` is true if a newer version was deployed after the call started.\n"     \
       "- `paths` lists the paths whose changes would wake the call.") \
     M(LOCK_LIST, "lock.list", NAME, , V(path, p) V(recursive, b) V(of_session, u) V(limit, u) V(after, u), \
-      "{leader, complete, permitted, now_ms, since_ms, count, locks: [{path, recipe, function, in_delay, acquisitions, waits, wait_ms, wait_ms_max, holds, hold_ms, hold_ms_max, holder_count, waiter_count, absent_waiters, holders: [{session, token, since_ms, node}], waiters: [{session, since_ms, older, function}]}], deadlocks: [{certain, since_ms, text, cycle: [{session, path}]}]}", \
+      "{leader, complete, permitted, now_ms, since_ms, count, locks: [{path, recipe, function, in_delay, acquisitions, waits, wait_ms, wait_ms_max, holds, hold_ms, hold_ms_max, holder_count, waiter_count, absent_waiters, holders: [{session, token, since_ms, node, label}], waiters: [{session, since_ms, older, function, label}]}], deadlocks: [{certain, since_ms, text, cycle: [{session, path}]}]}", \
       "Lists locks and all other declared grants, the longest waiting time first. Send it to " \
       "the leader: other servers know only the holders of `path`. The options select one " \
       "`path`, with `recursive` its subtree, or the locks that `of_session` holds or waits " \
       "for. Of the `count` matches, `limit` are listed (default 100, at most 1000). If holders " \
       "or waiters are missing for lack of room, skip the first ones with `after`.\n\n" \
       "A user sees the paths that it may read or lock. With `monitor` it also sees any `path` " \
-      "that it names, without tokens, and the other locks as `(hidden)`. `permitted` tells " \
+      "that it names, without tokens and labels, and the other locks as `(hidden)`. `permitted` tells " \
       "whether it may see `path`.\n\n" \
       "- Statistics begin at `since_ms`, with the leader's term. `wait_ms` includes current waits.\n" \
       "- `complete` is false while holders may be missing.\n" \

@@ -23,6 +23,7 @@ struct lock_holder {
     uint64_t session, token;
     int64_t since_ms;  /* UTC */
     struct bytes node; /* its path below the lock's, such as "holder"; may be empty */
+    struct bytes label;
 };
 
 struct lock_waiter {
@@ -30,7 +31,7 @@ struct lock_waiter {
     int64_t since_ms;
     bool
         is_older; /* it began under an earlier leader, at an unknown time before `since_ms` */
-    struct bytes recipe, function;
+    struct bytes recipe, function, label;
 };
 
 struct lock_row {

@@ -14,7 +14,7 @@ struct ranked_lock {
     struct buf calls; /* of struct parked_call * */
     uint64_t waited_ms;
     uint64_t position; /* orders hidden locks, whose paths must not */
-    bool is_private;   /* the viewer may not see its tokens and holder nodes, */
+    bool is_private;   /* the viewer may not see its tokens, holder nodes and labels, */
     bool is_hidden;    /* nor its path */
     bool has_session;
 };
@@ -236,17 +236,19 @@ static bool may_read_disk(struct lock_report *p)
 }
 
 static struct lock_waiter waiter_of(struct lock_report *p, const struct parked_call *c,
-                                    struct bytes lock)
+                                    const struct ranked_lock *e)
 {
+    const struct request q = wait_request(c);
     struct lock_waiter w = { .session = c->asker.session,
                              .seq = c->asker.seq,
                              .since_ms = c->since_ms,
                              .is_older = c->asker.began <= p->r->zxid_inherited,
                              .recipe = c->recipe,
-                             .function = wait_request(c).function };
+                             .function = q.function,
+                             .label = e->is_private ? BYTES_LIT("") : request_label(&q) };
     struct node note;
 
-    if (w.is_older && may_read_disk(p) && wait_find_note(p->r, c, lock, &note)) {
+    if (w.is_older && may_read_disk(p) && wait_find_note(p->r, c, e->lock->path, &note)) {
         w.since_ms = note.ctime;
         w.is_older = false;
     }
@@ -263,6 +265,7 @@ static struct lock_holder holder_of(const struct ranked_lock *e,
         .session = g->session,
         .token = e->is_private ? 0 : g->token,
         .since_ms = g->since_ms,
+        .label = e->is_private ? BYTES_LIT("") : g->label,
         .node = has_name ? bytes_of(g->node.ptr + cut, g->node.len - cut) : BYTES_LIT("")
     };
 }
@@ -310,7 +313,7 @@ static void report_lock(struct lock_report *p, struct ranked_lock *e)
     LIST_EACH(at, &l->grants)
     holders[row.holder_count++] =
         holder_of(e, CONTAINER_OF(at, struct known_grant, by_lock));
-    for (size_t i = 0; i < count; i++) waiters[i] = waiter_of(p, calls[i], l->path);
+    for (size_t i = 0; i < count; i++) waiters[i] = waiter_of(p, calls[i], e);
     p->work += row.holder_count + count;
     p->query->lock(p->query->ctx, &row);
     free(holders);

@@ -201,7 +201,7 @@ static void grant_add(struct resolver *r, struct known_lock *l,
                       const struct known_grant *fields)
 {
     struct locks *all = r->locks;
-    const struct bytes node = fields->node;
+    const struct bytes node = fields->node, label = fields->label;
     const uint64_t hash = hash_keyed(node, r->seed);
 
     if (grant_find_hashed(all, node, hash) != NULL) return;
@@ -209,13 +209,15 @@ static void grant_add(struct resolver *r, struct known_lock *l,
         all->has_overflowed = true;
         return;
     }
-    struct known_grant *g = mem_alloc(sizeof *g + node.len);
+    struct known_grant *g = mem_alloc(sizeof *g + node.len + label.len);
 
     *g = *fields;
     g->lock = l;
     g->node = bytes_of(memcpy(g + 1, node.ptr, node.len), node.len);
+    if (label.len > 0)
+        g->label.ptr = memcpy((uint8_t *) (g + 1) + node.len, label.ptr, label.len);
     table_add(&all->by_node, &g->link, hash);
-    all->bytes += sizeof *g + node.len;
+    all->bytes += sizeof *g + node.len + label.len;
     list_push(&l->grants, &g->by_lock);
     if (l->grant_count++ > 0) return;
     idle_leave(all, l);
@@ -227,7 +229,7 @@ static void grant_drop(struct locks *all, struct known_grant *g)
     struct known_lock *l = g->lock;
 
     table_remove(&all->by_node, &g->link);
-    all->bytes -= sizeof *g + g->node.len;
+    all->bytes -= sizeof *g + g->node.len + g->label.len;
     list_remove(&g->by_lock);
     free(g);
     if (--l->grant_count > 0) return;
@@ -266,7 +268,8 @@ static void note_grant(struct resolver *r, const struct parked_call *c,
     struct known_grant g = { .session = c->asker.session,
                              .token = r->tx.zxid,
                              .since_ms = r->batch.time_ms,
-                             .node = node };
+                             .node = node,
+                             .label = request_label(q) };
     struct node n;
 
     if (node.len < 2) return;

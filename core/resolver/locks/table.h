@@ -36,7 +36,7 @@ struct known_grant {
     struct known_lock *lock;
     uint64_t session, token;
     int64_t since_ms;
-    struct bytes node;
+    struct bytes node, label;
 };
 
 struct deadlock {

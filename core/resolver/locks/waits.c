@@ -7,7 +7,7 @@
 #include "core/resolver/locks/table.h"
 #include "core/tree/path.h"
 
-enum { WAIT_LOCKS_MAX = 64, WATCHES_VISITED_MAX = 8 };
+enum { WAIT_LOCKS_MAX = 64, WATCHES_VISITED_MAX = 8, LABEL_BYTES_MAX = 100 };
 
 struct request wait_request(const struct parked_call *c)
 {
@@ -21,6 +21,14 @@ bool request_calls(const struct request *q, const char *recipe, const char *func
 {
     return bytes_equal(q->recipe, bytes_str(recipe)) &&
            bytes_equal(q->function, bytes_str(function));
+}
+
+struct bytes request_label(const struct request *q)
+{
+    struct reader field = packed_field(q->args, BYTES_LIT("label"));
+    const struct bytes label = packed_text(&field);
+
+    return label.len <= LABEL_BYTES_MAX ? label : (struct bytes){ 0 };
 }
 
 uint64_t wait_age_ms(const struct resolver *r, const struct parked_call *c)

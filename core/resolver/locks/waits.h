@@ -6,6 +6,8 @@
 
 struct request wait_request(const struct parked_call *c);
 bool request_calls(const struct request *q, const char *recipe, const char *function);
+/* The argument `label`, or no bytes if that is no text of at most 100 bytes. */
+struct bytes request_label(const struct request *q);
 uint64_t wait_age_ms(const struct resolver *r, const struct parked_call *c);
 
 /* Appends the paths of the call's locks, each as buf_put_bytes(). */

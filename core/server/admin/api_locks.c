@@ -61,6 +61,7 @@ static void put_holder(struct holds_page *p, const struct lock_row *lock,
 {
     if (!begin_row(p, lock, "holds")) return;
     json_text(p->list.out, "detail", h->node);
+    if (h->label.len > 0) json_text(p->list.out, "label", h->label);
     if (h->token != 0) json_id(p->list.out, "token", h->token);
     json_number(p->list.out, "since_ms", h->since_ms);
     api_put_session(p->list.out, p->list.q, h->session);
@@ -72,6 +73,7 @@ static void put_waiter(struct holds_page *p, const struct lock_row *lock,
 {
     if (!begin_row(p, lock, "waits")) return;
     json_text(p->list.out, "detail", w->function);
+    if (w->label.len > 0) json_text(p->list.out, "label", w->label);
     json_number(p->list.out, "since_ms", w->since_ms);
     json_bool(p->list.out, "older", w->is_older);
     api_put_session(p->list.out, p->list.q, w->session);

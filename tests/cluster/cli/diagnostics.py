@@ -79,6 +79,18 @@ def locks_ranks_by_waiting_time_and_selects_a_client() -> None:
 
 
 @rule
+def a_holder_is_shown_with_its_label() -> None:
+    for name, flags in (("why", []), ("locks", ["--shared"]), ("why", ["--limit", "2"])):
+        path = "/labelled/%d" % len(flags)
+        done = subprocess.run([TIDELOCK, "lock", path, "--label", "order\n7", *flags,
+                               "--servers", cluster.servers, "--", TIDELOCK, name, path],
+                              text=True, capture_output=True, timeout=20, check=False)
+        assert ", label order\\n7, token" in done.stdout, done
+    same(refusal(holder.connection, "query", "lock.acquire", {"path": "/l", "label": "x" * 101}),
+         "refused")
+
+
+@rule
 def why_knows_configurations_own_locks_and_free_locks_with_waiters() -> None:
     command("config", "put", "/settings", "1")
     assert "/settings is a configuration" in command("why", "/settings").stdout

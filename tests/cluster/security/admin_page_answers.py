@@ -71,12 +71,12 @@ def contention_ranks_first_and_a_lock_has_a_link():
     show("locks", "/idle queue waits", "/leader election waits")
     token = sessions[0].write("call", "lock.acquire", {"path": "/hot2"})["value"]["token"]
     sessions[0].write("call", "lock.release", {"path": "/hot2", "token": token})
-    sessions[0].write("call", "lock.acquire", {"path": "/hot"})
-    wait_in(sessions[3], "lock.acquire", "/hot")
+    sessions[0].write("call", "lock.acquire", {"path": "/hot", "label": "<b>order 7</b>"})
+    wait_in(sessions[3], "lock.acquire", "/hot", label="order 8")
     browser.wait_for("/hot lock waits")
     same(re.findall(r"^/\S+", cluster.cli("locks", user="ann", check=True)[1], re.M)[0], "/hot")
     click("/hot")
-    text = browser.wait_for("Lock /hot", "/hot lock holds", "/hot lock waits")
+    text = browser.wait_for("Lock /hot", "/hot lock holds", "<b>order 7</b>", "order 8")
     assert "/idle" not in text and "/hot2" not in text, text
     assert "no such node" not in show("lock=/hot2", "Lock /hot2", "No client holds")
 

@@ -69,10 +69,11 @@ def a_monitor_sees_that_a_recipe_failed_but_not_its_data() -> None:
 def a_monitor_sees_holders_and_waiting_calls_but_only_readable_paths() -> None:
     clients = [Session([cluster.socket_of(0)]) for _ in range(3)]
     for path, waiter in (("/s3cret/lock", clients[1]), ("/public/lock", clients[2])):
-        clients[0].write("call", "lock.acquire", {"path": path})
-        waiter.connection.send("call", "lock.acquire", {"path": path}, session=waiter.id, seq=1)
+        args = {"path": path, "label": "for " + path}
+        clients[0].write("call", "lock.acquire", args)
+        waiter.connection.send("call", "lock.acquire", args, session=waiter.id, seq=1)
     wait_for(lambda: len(root.call("recipe.waiting")["calls"]) == 2, "both wait")
-    check(method("lock.list"), "/public/lock", "(hidden)")
+    check(method("lock.list"), "for /public/lock", "(hidden)")
     assert "1 waiting" in cluster.cli("why", "/s3cret/lock", user="oncall")[1]
     for command in ("why", "locks"):
         same(["token" in cluster.cli(command, path, user="oncall")[1]

@@ -24,13 +24,13 @@ class WriteLock extends Grant {
 }
 
 const acquirer = (name, names, Class) => async (client, path, allOptions) => {
-  const [args, options] = splitOptions({ path: client.fullPath(path) }, allOptions, names)
+  const [args, options] = splitOptions({ path: client.fullPath(path) }, allOptions, [...names, 'label'])
   return acquire(client, name, args, options, { Class })
 }
 
 const limitedAcquirer = (name, key, names) => async (client, where, allOptions) => {
   const full = Array.isArray(where) ? where.map(path => client.fullPath(path)) : client.fullPath(where)
-  const [{ maxHold, ...args }, options] = splitOptions({ [key]: full }, allOptions, [...names, 'maxHold'])
+  const [{ maxHold, ...args }, options] = splitOptions({ [key]: full }, allOptions, [...names, 'label', 'maxHold'])
   return acquire(client, name, { ...args, max_hold: maxHold }, options)
 }
 

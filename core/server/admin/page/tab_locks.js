@@ -36,7 +36,7 @@ async function holdersAndWaiters(query) {
   const l = await list('holds', 'holds', query);
   return [missingHolders(l), pagedTable(l, ['/path', 'recipe', 'state', 'user', '/client', '#session', '#token', '#for'],
     x => [lockLink(text(x.path)), text(x.recipe), [el('span', { class: x.state === 'holds' ? 'pill' : 'warn' }, x.state), x.detail ? el('small', {}, text(x.detail)) : ''],
-      text(x.user), clientOf(l, x), text(x.session), text(x.token), (x.older ? 'over ' : '') + since(l, x.since_ms)],
+      text(x.user), [x.label ? el('div', {}, text(x.label)) : '', clientOf(l, x)], text(x.session), text(x.token), (x.older ? 'over ' : '') + since(l, x.since_ms)],
     l.complete ? 'No client holds or waits for a lock or another grant.' : 'None is known yet.')];
 }
 

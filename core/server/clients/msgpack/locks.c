@@ -24,7 +24,7 @@ struct locks_page {
 static void put_text(struct buf *out, const char *name, struct bytes text)
 {
     pack_cstr(out, name);
-    pack_message(out, text);
+    pack_message(out, text.len > 0 ? text : BYTES_LIT(""));
 }
 
 static void put_holders(struct locks_page *a, const struct lock_row *row)
@@ -36,11 +36,12 @@ static void put_holders(struct locks_page *a, const struct lock_row *row)
          i++) {
         const struct lock_holder *h = &row->holders[i];
 
-        pack_map(&list.items, 4);
+        pack_map(&list.items, 5);
         put_uint(&list.items, "session", h->session);
         put_uint(&list.items, "token", h->token);
         put_int(&list.items, "since_ms", h->since_ms);
         put_text(&list.items, "node", h->node);
+        put_text(&list.items, "label", h->label);
         list.count++;
     }
     a->parties_bytes += list.items.len;
@@ -56,11 +57,12 @@ static void put_waiters(struct locks_page *a, const struct lock_row *row)
          i++) {
         const struct lock_waiter *w = &row->waiters[i];
 
-        pack_map(&list.items, 4);
+        pack_map(&list.items, 5);
         put_uint(&list.items, "session", w->session);
         put_int(&list.items, "since_ms", w->since_ms);
         put_bool(&list.items, "older", w->is_older);
         put_text(&list.items, "function", w->function);
+        put_text(&list.items, "label", w->label);
         list.count++;
     }
     a->parties_bytes += list.items.len;

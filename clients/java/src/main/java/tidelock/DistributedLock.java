@@ -52,6 +52,16 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
         return copy("maxHold", new DistributedLock(calls, Values.with(args, "max_hold", Calls.millis(time))));
     }
 
+    /**
+     * {@return a lock whose holder {@code tidelock locks} shows with a label}
+     *
+     * @param text at most 100 bytes, such as a request's ID
+     */
+    @CheckReturnValue
+    public DistributedLock label(String text) {
+        return copy("label", new DistributedLock(calls, Values.with(args, "label", text)));
+    }
+
     /** {@return this lock as a java.util.concurrent.locks.Lock, which is re-entrant for each thread} */
     @CheckReturnValue
     public ThreadLock perThread() {
