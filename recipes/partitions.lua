@@ -10,12 +10,14 @@
 --                                   token of each partition's worker, in eight bytes each
 --           <path>/<n>/holder       ephemeral; the owner of partition n
 --           <path>/<n>/queue, <path>/<n>/calls  as in lock.lua
+--           <path>/queue, <path>/calls  the workers that wait to join with another count
 --           All of it is deleted when no worker has used it for a while.
 -- Invariant P1  A partition has at most one owner, and none during the lock delay of a lost owner.
 --           P2  A partition is granted only to the worker to which it is assigned.
 --           P3  Each partition is assigned to one live worker, and the workers' shares differ by at most one.
---           P4  A change of the workers moves no more partitions than P3 requires.
---           P5  All workers have passed the same count.
+--           P4  A change of the workers moves at most one partition more than P3 requires.
+--           P5  All workers have passed the same count, and no partition of another count has an
+--               owner or a lock delay.
 -- Liveness  Each `assigned` call waits for <path>/workers. The first one that runs after a change stores
 --           the new assignment.
 
@@ -24,6 +26,7 @@ partitions.about = { _declarations = 1, _doc = "Shares out partitions among live
                                                "partition." }
 
 local COUNT_MAX <const>, WORKERS_MAX <const> = 4096, 1024 -- so that one call can compute an assignment
+local FUEL_KEPT <const> = 800000 -- a join that has less left continues in its next run
 local NUMBER <const>, NUMBER_BYTES <const> = "<i8", 8
 
 local MEMBER <const> = { "integer", doc = "The token that `partitions.join` returned." }
@@ -46,12 +49,48 @@ local function assignee(assignment, partition)
   return at + NUMBER_BYTES <= #assignment and NUMBER:unpack(assignment, at + 1) or nil
 end
 
--- P3, P4. The larger shares go to the workers that have the most already.
+-- Paths that differ by one in a number, such as /topics/9 and /topics/10, get consecutive results.
+local function hash(path)
+  local sum = 0
+  for text, digits in path:gmatch("(%D*)(%d?%d?%d?%d?%d?%d?)") do
+    for i = 1, #text do sum = (sum * 31 + text:byte(i)) % 1000003 end
+    sum = sum + (tonumber(digits) or 0)
+  end
+  return sum
+end
+
+-- P3, P4. The larger shares go to the workers that have the most already. But they are meant for the
+-- first workers of the list, so one of those that would get none replaces the last one that would.
 local function compute_shares(workers, had, count)
-  local by_size <const>, shares <const> = table.move(workers, 1, #workers, 1, {}), {}
-  table.sort(by_size, function(a, b) return had[a] > had[b] or had[a] == had[b] and a < b end)
-  for i, worker in ipairs(by_size) do shares[worker] = count // #workers + (i <= count % #workers and 1 or 0) end
+  local by_size <const>, shares <const>, larger <const> = {}, {}, count % #workers
+  for i, worker in ipairs(workers) do by_size[i] = (COUNT_MAX - had[worker]) * 2 * WORKERS_MAX + i end
+  table.sort(by_size)
+  local last = 0
+  for rank, key in ipairs(by_size) do
+    local i <const> = key % (2 * WORKERS_MAX)
+    shares[workers[i]] = count // #workers + (rank <= larger and 1 or 0)
+    if rank <= larger then last = math.max(last, i) end
+  end
+  for i = 1, larger do
+    if shares[workers[i]] == count // #workers then
+      shares[workers[i]], shares[workers[last]] = shares[workers[last]], shares[workers[i]]
+      break
+    end
+  end
   return shares
+end
+
+-- The workers in the order of their sessions, which is the same in all groups. Each group starts
+-- elsewhere, so that the larger shares of many groups do not all go to one worker.
+local function list_workers(tx, path)
+  local tokens <const>, keys <const>, workers <const> = tx:children(path .. "/workers"), {}, {}
+  for i, name in ipairs(tokens) do
+    keys[i] = (">i8"):pack(tx:stat(path .. "/workers/" .. name).ephemeralOwner) .. name
+  end
+  table.sort(keys)
+  local start <const> = hash(path)
+  for i = 1, #keys do workers[i] = tonumber(keys[(start + i) % #keys + 1]:sub(NUMBER_BYTES + 1)) end
+  return workers
 end
 
 -- Returns the packed token of each partition's worker.
@@ -80,9 +119,7 @@ local function read_assignment(tx, path)
   local stored <const>, stamp <const> = tx:get(path .. "/assignment") or "",
                                         NUMBER:pack(tx:stat(path .. "/workers").pzxid)
   if stored:sub(1, NUMBER_BYTES) == stamp then return stored, false end
-  local workers <const> = {}
-  for _, name in ipairs(tx:children(path .. "/workers")) do workers[#workers + 1] = tonumber(name) end
-  return stamp .. rebalance(workers, stored, count_of(tx, path)), true
+  return stamp .. rebalance(list_workers(tx, path), stored, count_of(tx, path)), true
 end
 
 -- The same for a worker's call, which stores it.
@@ -97,27 +134,45 @@ local function update_assignment(tx, args)
   return assignment
 end
 
+-- P5, when no worker is left. Returns a wait if a partition of another count may still be worked on.
+local function wait_for_former_owners(tx, args)
+  local assignment <const> = args.path .. "/assignment"
+  local stored <const> = tx:get(assignment) or ""
+  if #stored == (args.count + 1) * NUMBER_BYTES then return nil end
+  for n = #stored // NUMBER_BYTES - 2, 0, -1 do
+    if tx:fuel() < FUEL_KEPT then -- drop the checked partitions; the extra byte keeps any count from matching
+      tx:set(assignment, stored:sub(1, (n + 2) * NUMBER_BYTES) .. "-", { transient = true })
+      return tx:wait(args.path .. "/workers", { within = 10 })
+    end
+    local holder <const> = ("%s/%d/holder"):format(args.path, n)
+    if tx:exists(holder) then return tx:wait(holder) end
+    local delay_ms <const>, record <const> = tx:delay(holder)
+    if delay_ms then return tx:wait(record, { within = math.max(delay_ms, 10) }) end
+  end
+end
+
 partitions.about.join = {
   doc = "Adds a worker until the grant is released. Pass its token as `member` to the other functions.",
   grant = {},
+  waits = true,
   args = {
     path = "path",
-    count = { "natural", min = 1, max = COUNT_MAX, doc = "The number of partitions. To change it, stop all workers." },
+    count = { "natural", min = 1, max = COUNT_MAX,
+              doc = "The number of partitions. The call waits until all workers with another `count` have left." },
   },
-  result = { path = "path", token = "integer" },
-  errors = {
-    conflict = { doc = "The other workers have passed a different `count`.", fields = { count = "natural" } },
-    too_many = "There are already 1,024 workers.",
-  },
+  result = { "record?", fields = { path = "path", token = "integer" } },
+  errors = { too_many = "There are already 1,024 workers." },
 }
 function partitions.join(tx, args)
   tx:claim(args.path, "partitions")
   local count <const>, assignment <const> = count_of(tx, args.path), args.path .. "/assignment"
-  if count and count ~= args.count then
-    tx:fail(("the workers share %d partitions, but the call passed %d: stop all workers to change the count")
-            :format(count, args.count),
-            { code = "conflict", count = count })
+  local wait <const> = count and count ~= args.count and tx:wait(args.path .. "/workers") or
+                       not count and wait_for_former_owners(tx, args)
+  if wait then
+    tx:enter(args.path)
+    return wait
   end
+  tx:leave(args.path)
   if tx:count(args.path .. "/workers") >= WORKERS_MAX then
     tx:fail(("%s has reached the limit of %d workers"):format(args.path, WORKERS_MAX), { code = "too_many" })
   end
@@ -185,7 +240,7 @@ end
 
 -- The call timed out or was withdrawn before it was granted: leave the queue.
 function partitions.cancel(tx, args)
-  if args.partition then tx:leave(args.path .. "/" .. args.partition) end
+  tx:leave(args.partition and args.path .. "/" .. args.partition or args.path)
 end
 
 partitions.about.state = {
@@ -195,6 +250,7 @@ partitions.about.state = {
     count = "natural",
     workers = "natural",
     owned = { "natural", doc = "The number of partitions that have an owner." },
+    waiting = { "natural?", doc = "The number of workers that wait to join with another `count`, if any." },
   } },
 }
 function partitions.state(tx, args)
@@ -205,7 +261,9 @@ function partitions.state(tx, args)
     local holder <const> = tx:stat(args.path .. "/" .. n .. "/holder")
     if holder and holder.ephemeralOwner ~= 0 then owned = owned + 1 end
   end
-  return { count = count, workers = tx:count(args.path .. "/workers"), owned = owned }
+  local waiting <const> = tx:waiting(args.path)
+  return { count = count, workers = tx:count(args.path .. "/workers"), owned = owned,
+           waiting = waiting > 0 and waiting or nil }
 end
 
 return partitions

@@ -34,7 +34,7 @@ local function check_balance(t, workers, count)
   return owners
 end
 
-test("the shares stay balanced, and only the partitions of the worker that comes or goes move", function(t)
+test("the shares stay balanced, and at most one partition moves between workers that stay", function(t)
   local count <const>, workers <const> = 32, { join(t, 32) }
   local before = check_balance(t, workers, count)
   for _ = 1, 60 do
@@ -42,9 +42,11 @@ test("the shares stay balanced, and only the partitions of the worker that comes
     local changed <const> = leaves and table.remove(workers, t:random(#workers)) or join(t, count)
     if leaves then changed.session:close() else workers[#workers + 1] = changed end
     local after <const> = check_balance(t, workers, count)
+    local moves = 0
     for n = 0, count - 1 do
-      t:ok(after[n] == before[n] or (leaves and before or after)[n] == changed, "a needless move")
+      if after[n] ~= before[n] and (leaves and before or after)[n] ~= changed then moves = moves + 1 end
     end
+    t:ok(moves <= 1, "needless moves")
     before = after
   end
 end)
@@ -55,12 +57,16 @@ test("assigned waits until the list differs from the known one", function(t)
   t:ok(change:waits())
   local bob <const> = join(t, 2)
   t:equal(change:value(), { partitions = { 0 } })
-  local spare <const> = start(join(t, 2), "assigned", { known = array {} })
+  local carol <const> = join(t, 2)
+  local idle, busy = bob, carol
+  if #assigned(bob) > 0 then idle, busy = carol, bob end
+  if #assigned(ann) == 0 then idle = ann end
+  local spare <const> = start(idle, "assigned", { known = array {} })
   t:new_leader()
   t:ok(spare:waits())
-  bob.session:call(bob.grant.release_with, bob.grant)
-  t:equal(spare:value(), { partitions = { 1 } })
-  t:equal(start(bob, "assigned", {}):error().details.code, "not_member")
+  busy.session:call(busy.grant.release_with, busy.grant)
+  t:equal(#spare:value().partitions, 1)
+  t:equal(start(busy, "assigned", {}):error().details.code, "not_member")
 end)
 
 test("a partition is handed over only after its owner has released it", function(t)
@@ -101,14 +107,40 @@ test("a partition is granted only to its worker, and a waiter that has lost it b
   t:equal({ stale:error().details.code, new:value().partition }, { "not_member", 1 })
 end)
 
-test("the count changes only when all workers have left", function(t)
-  local ann <const> = join(t, 4)
-  assigned(ann)
-  t:equal(t:session():start("partitions.join", { path = "/p", count = 2 }):error().details.count, 4)
+test("workers with another count wait until the others have left, and their lock delays have ended", function(t)
+  local ann <const>, bob <const> = join(t, 4), t:session()
+  acquire(ann, 3):value()
+  local new <const> = bob:start("partitions.join", { path = "/p", count = 2 })
+  t:equal(t:session():call("partitions.join", { path = "/p", count = 2, try = true }), nil)
+  t:equal(t:query("partitions.state", { path = "/p" }).value.waiting, 1)
   t:refused(t:session():start("lock.acquire", { path = "/p" }), "is used by the recipe partitions")
-  ann.session:close()
-  t:equal(assigned(join(t, 2)), { 0, 1 })
+  ann.session:vanish()
+  t:new_leader()
+  while #t:children("/p/workers") > 0 and new:waits() do t:advance(100) end
+  t:advance(4500)
+  t:ok(new:waits())
+  t:advance(1000)
+  t:equal(assigned { session = bob, member = new:value().token }, { 0, 1 })
+  t:equal(t:children("/p/queue"), {})
 end)
+
+for _, count in ipairs { 1, 2, 4 } do
+  test(("twelve groups of %d are spread evenly over three workers"):format(count), function(t)
+    local sessions <const>, shares <const> = { t:session(), t:session(), t:session() }, { 0, 0, 0 }
+    for group = 1, 12 do
+      local path <const>, members <const> = "/topics/" .. group, {}
+      local function share(i)
+        return #sessions[i]:call("partitions.assigned", { path = path, member = members[i] }).partitions
+      end
+      for i = 1, 3 do
+        members[i] = sessions[i]:call("partitions.join", { path = path, count = count }).token
+        share(i)
+      end
+      for i = 1, 3 do shares[i] = shares[i] + share(i) end
+    end
+    t:equal(shares, { 4 * count, 4 * count, 4 * count })
+  end)
+end
 
 test("nothing is left when the workers have gone", function(t)
   local ann <const> = join(t, 2)
@@ -129,4 +161,11 @@ test("the largest assignment fits one call", function(t)
   t:equal(#assigned(first), 4)
   t:refused(first.session:start("partitions.join", { path = "/p", count = 4096 }), "limit of 1024")
   t:equal(t:query("partitions.state", { path = "/p" }).value.workers, 1024)
+  acquire(first, assigned(first)[1]):value()
+  for _, name in ipairs(t:children("/p/workers")) do t:delete("/p/workers/" .. name) end
+  local new <const> = t:session():start("partitions.join", { path = "/p", count = 5 })
+  t:advance(500)
+  t:ok(new:waits() and #t:get("/p/assignment") < 8 * 4096)
+  first.session:close()
+  t:ok(new:value())
 end)

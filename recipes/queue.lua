@@ -7,27 +7,32 @@
 --           <path>/calls/<call id>       ephemeral; the path of that call's place
 --           <path>/claimed/<item>        an item that somebody works on ...
 --           <path>/claims/<item>         ... and, ephemeral, who; its czxid is the token.
---                                        Without it the item is abandoned: it is to be
---                                        taken again
+--                                        Without it the item is abandoned: the next taker
+--                                        ends its attempt
 --           <path>/look                  the claimed item from which on to look for one that
 --                                        is abandoned: the last one that was found
---           An item is TRACKED once it has an ID, a delay, max_attempts, a lease or a retry. Only
+--           An item is TRACKED once it has an ID, a delay, max_attempts, a lease or a failure. Only
 --           then does the queue have these nodes:
---           <path>/.meta/ids/<id>        its record: {attempts, max, priority, node, error, unused}
+--           <path>/.meta/ids/<id>        its record; see `save`
 --           <path>/.meta/names/<item>    its ID. The item gets a new name each time it is queued
 --           <path>/.meta/delayed         null data; "" makes the next taker skip the moves of due items
 --           <path>/.meta/delayed/<time>-0000000042  an item that is not due before <time>
+--           <path>/.meta/delayed/<time>+<id>  the FOLLOWER of a claimed item: the value of its
+--                                        next run. At <time> it is postponed, or queued if no
+--                                        record names it: 0.5.0 drops that field of a record
 --           <path>/.meta/dead/<id>       a dead letter: an item that has used up its attempts
 -- Invariant U1  An item that was added is taken once, or is there.
 --           U2  Items of one priority are taken in the order in which they were added,
---               lower priorities first. An abandoned item comes before all others, as soon
---               as it is found.
+--               lower priorities first. An item that is given back unused keeps its position.
 --           U3  Takers are served in the order in which they came.
 --           U4  A place and its entry in calls come and go in one transaction.
 --           U5  A tracked item is at the node that its record names, and its ID is unique.
---           U6  A tracked item whose attempt has failed goes behind the items of its priority,
---               despite U2. After max_attempts attempts it is a dead letter instead.
+--           U6  An item whose attempt has failed goes behind the items of its priority, after a
+--               backoff. After max_attempts attempts it is a dead letter instead.
 --           U7  A delayed item is not delivered before its time.
+--           U8  A lost claim counts toward max_attempts only if its session held no other item
+--               of the queue meanwhile. So that a crash can be blamed, an item that was lost
+--               twice is a SUSPECT: for a limited time, its session gets no other item.
 -- Liveness  The first taker waits for items and for claims that end, each other one for the
 --           place before its own: an item wakes one taker, however many wait. When there are
 --           more claimed items than claims, each call looks through some, until one is found.
@@ -55,12 +60,19 @@ local COMPARED_MAX <const> = 500 -- due items whose priority one call reads
 local SORT_MS_MAX <const>, SORTED_MAX <const> = 1000, 5000
 local WAIT_MS_MAX <const> = 60000 -- the wall clock may be set forward meanwhile
 local PAGE_MAX <const>, DUE_COUNTED_MAX <const> = 200, 1000
+local BACKOFF_MS <const>, BACKOFF_MS_MAX <const> = 1000, 300000
+local SUSPECT_LOSSES <const>, ISOLATION_MS <const> = 2, 3000 -- the time doubles with each further loss
+local TRACKED_PATH_BYTES_MAX <const> = PATH_BYTES_MAX - #"/.meta/delayed/0000000000000000-0000000000"
+local INSPECTED_MAX <const>, PREVIEW_BYTES <const> = 500, 200
 local ABANDONED <const> = "the worker's lease on the item expired, or its session ended"
 local PARENTS <const> = { parents = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true }
 local ITEM <const> = { parents = true, sequential = true }
 
 local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for an item." }
+local MAX_ATTEMPTS <const> = { "natural?", min = 1, doc = "After this many failed attempts, the item is kept as a " ..
+                                                          "dead letter and no longer delivered." }
+local ERROR_DOC <const> = "The reason why the attempt failed. Only the first 1,024 bytes are kept."
 local CLAIM_ARGS <const> = { path = "path", token = "integer", item = "string?", ["..."] = "any" }
 local ID_ARGS <const> = { path = "path", id = "name" }
 
@@ -92,12 +104,6 @@ local function find_abandoned(tx, path, looks)
   return nil, item
 end
 
--- The item whose turn it is, and what find_abandoned said.
-local function find_item(tx, path)
-  local item <const>, look <const> = find_abandoned(tx, path)
-  return item or tx:first(path .. "/items"), look
-end
-
 -- --- tracked items ---
 
 local function has_tracked(tx, path)
@@ -122,13 +128,23 @@ end
 
 -- Nil if the item is not tracked.
 local function record_of(tx, path, name)
-  return record_by_id(tx, path, tx:get(path .. "/.meta/names/" .. name))
+  local node <const> = path .. "/.meta/names/" .. name
+  return #node <= PATH_BYTES_MAX and record_by_id(tx, path, tx:get(node)) or nil
 end
 
+-- max, limit   the item's max_attempts, and that of its last worker
+-- alone        the session of its claim has held no other item of the queue
+-- excused      the attempts that do not count (U8)
+-- losses       the claims that were lost in a row
+-- since        when a suspect first waited for an idle session
+-- next, due    its follower's node, and the time before which that is not delivered
+-- unused       0.5.0 has left it in claimed when it was given back unused
 local function save(tx, path, record)
-  put(tx, path .. "/.meta/ids/" .. record.id, msgpack.encode {
-    attempts = record.attempts, max = record.max, priority = record.priority, node = record.node,
-    error = record.error, unused = record.unused })
+  local id <const> = record.id
+  record.id = nil
+  local stored <const> = msgpack.encode(record)
+  record.id = id
+  put(tx, path .. "/.meta/ids/" .. id, stored)
 end
 
 -- A generated ID starts with "#", which a given one may not.
@@ -138,9 +154,9 @@ local function new_record(tx, path, id, priority)
 end
 
 -- Starts to track a claimed item. The caller saves the record.
-local function track(tx, path, name)
+local function track(tx, path, name, attempts)
   local record <const> = new_record(tx, path, nil, tonumber(name:match("^(%d%d%d)%-")))
-  record.node = "/claimed/" .. name
+  record.node, record.attempts = "/claimed/" .. name, attempts
   put(tx, path .. "/.meta/names/" .. name, record.id)
   return record
 end
@@ -173,21 +189,68 @@ local function enqueue(tx, path, record, value, delay)
   save(tx, path, record)
 end
 
-local function is_exhausted(record)
-  return record.max ~= nil and record.attempts >= record.max
+local function restart(tx, path, record, value, delay)
+  enqueue(tx, path, { id = record.id, attempts = 0, priority = record.priority, max = record.max }, value, delay)
 end
 
--- U6.
-local function fail_attempt(tx, path, record, reason, delay)
+local function follower_of(tx, path, record)
+  local node <const> = record.next and path .. "/.meta/delayed/" .. record.next
+  return node and tx:exists(node) and node or nil
+end
+
+local function put_follower(tx, path, record, value)
+  record.next = ("%016d+%s"):format(tx:now() + WAIT_MS_MAX, record.id)
+  put(tx, path .. "/.meta/delayed/" .. record.next, value)
+  save(tx, path, record)
+end
+
+-- Queues the follower, if there is one, in place of an item whose node and name are gone.
+local function start_follower(tx, path, record)
+  local node <const> = record.next and follower_of(tx, path, record)
+  if not node then return false end
+  local value <const> = tx:get(node)
+  tx:delete(node)
+  restart(tx, path, record, value, (record.due or 0) - tx:now())
+  return true
+end
+
+local function finish(tx, path, record)
+  forget(tx, path, record)
+  start_follower(tx, path, record)
+end
+
+local function doubled(first_ms, times)
+  return math.min(first_ms << math.min(math.max(times, 0), 20), math.max(first_ms, BACKOFF_MS_MAX))
+end
+
+local function is_exhausted(record)
+  local counted <const> = record.attempts - (record.excused or 0)
+  return counted >= math.min(record.max or math.maxinteger, record.limit or math.maxinteger)
+end
+
+-- U6. `how` has the arguments of queue.retry. Returns the delay, or nil for a dead letter.
+local function fail_attempt(tx, path, record, how)
   local value <const> = lift(tx, path, record)
-  record.error = reason
-  if is_exhausted(record) then
+  if start_follower(tx, path, record) then return 0 end
+  record.error, record.alone = how.error and how.error:sub(1, ERROR_BYTES_MAX), nil
+  if how.give_up or is_exhausted(record) then
     record.node = "/.meta/dead/" .. record.id
     put(tx, path .. record.node, value)
     save(tx, path, record)
-  else
-    enqueue(tx, path, record, value, delay)
+    return nil
   end
+  local delay <const> = how.delay or how.backoff and doubled(how.backoff, record.attempts - 1) or
+                        record.attempts > 1 and #path <= TRACKED_PATH_BYTES_MAX and
+                        doubled(BACKOFF_MS, record.attempts - 2) or 0
+  enqueue(tx, path, record, value, delay)
+  return delay
+end
+
+-- U8. The caller saves the record.
+local function note_loss(record)
+  record.losses = (record.losses or 0) + 1
+  if not record.alone then record.excused = (record.excused or 0) + 1 end
+  return record
 end
 
 -- Adds the cost of moving an item to `bytes`. Returns nil if that is too much for one call.
@@ -203,7 +266,15 @@ local function due_in(tx, node)
 end
 
 local function move(tx, path, delayed)
-  local record <const> = record_of(tx, path, name_of(delayed)) or new_record(tx, path)
+  local id <const> = name_of(delayed):match("^%d+%+(.+)$")
+  local leader <const> = record_by_id(tx, path, id)
+  if leader and leader.next == name_of(delayed) then
+    local value <const> = tx:get(delayed)
+    tx:delete(delayed)
+    return put_follower(tx, path, leader, value)
+  end
+  local record <const> = not id and record_of(tx, path, name_of(delayed)) or
+                         new_record(tx, path, not leader and id or nil)
   record.node = delayed:sub(#path + 1)
   enqueue(tx, path, record, lift(tx, path, record))
 end
@@ -231,10 +302,12 @@ local function pause_moves(tx, path, is_paused)
   if not is_paused and data == "" then tx:set(directory, nil) end
 end
 
--- The record of an abandoned item whose attempt has failed. Nil if it is simply delivered next.
-local function failed_record(tx, path, item)
-  local record <const> = item and record_of(tx, path, name_of(item))
-  return record and not record.unused and record.node == item:sub(#path + 1) and record or nil
+-- Whether an abandoned item's attempt has failed, and its record. Otherwise it is simply delivered next.
+local function has_failed(tx, path, item)
+  if not item then return false end
+  local record <const> = record_of(tx, path, name_of(item))
+  if record then return not record.unused and record.node == item:sub(#path + 1), record end
+  return #path <= TRACKED_PATH_BYTES_MAX and name_of(item):find("^%d%d%d%-%d+$") ~= nil
 end
 
 -- Queues the most urgent of the due items from `node` on, if it precedes all queued items. Returns the
@@ -261,8 +334,8 @@ local function may_hold_back(tx, args, mine)
   return not mine or tx:now() - tx:stat(mine).ctime < SORT_MS_MAX
 end
 
--- Like find_item, for a queue with tracked items. The third result limits the caller's wait.
--- The fourth is true if the call must commit its moves and run again.
+-- For a queue with tracked or abandoned items: the item whose turn it is, and from which on to look next.
+-- The third result limits the caller's wait. The fourth is true if the call must commit its moves and run again.
 local function find_tracked(tx, path, args, mine)
   local bytes, within, left = move_due(tx, path)
   local is_sorted, needs_room = true, false
@@ -273,15 +346,17 @@ local function find_tracked(tx, path, args, mine)
   end
   local item, look = find_abandoned(tx, path)
   for moves = 0, MOVES_MAX do
-    local record <const> = failed_record(tx, path, item)
-    if not record then break end
+    local is_failed <const>, record <const> = has_failed(tx, path, item)
+    if not is_failed then break end
     local sum <const> = moves < MOVES_MAX and (moves == 0 or not is_tired(tx)) and plus_move(tx, bytes, item)
     if not sum then
       item, needs_room = nil, true
       break
     end
     bytes = sum
-    fail_attempt(tx, path, record, ABANDONED)
+    local delay <const> = fail_attempt(tx, path, note_loss(record or track(tx, path, name_of(item), 1)),
+                                       { error = ABANDONED })
+    if delay and delay > 0 then within = math.min(within or WAIT_MS_MAX, delay) end
     look_from(tx, path, item)
     item, look = find_abandoned(tx, path, LOOKS_MAX // MOVES_MAX)
   end
@@ -304,7 +379,8 @@ end
 local function find_by_id(tx, path, id)
   local record <const> = record_by_id(tx, path, id)
   if not record or tx:exists(path .. record.node) then return record end
-  forget(tx, path, record)
+  finish(tx, path, record)
+  return record_by_id(tx, path, id)
 end
 
 -- --- adding and taking ---
@@ -324,6 +400,24 @@ local function check_room(tx, args)
   end
 end
 
+local function add_again(tx, args, record)
+  local path <const> = args.path
+  record.max = args.max_attempts
+  if record.node:find("^/claimed/") then
+    local follower <const> = follower_of(tx, path, record)
+    if follower then tx:delete(follower) elseif args.max then check_room(tx, args) end
+    record.priority, record.due = args.priority or PRIORITY, tx:now() + (args.delay or 0)
+    put_follower(tx, path, record, args.value)
+  elseif record.attempts == 0 then
+    tx:set(path .. record.node, args.value)
+    save(tx, path, record)
+  else
+    lift(tx, path, record)
+    return add_tracked(tx, args)
+  end
+  return { item = name_of(record.node), id = record.id, added = true }
+end
+
 queue.about.add = {
   doc = "Adds an item to the queue.",
   args = {
@@ -334,10 +428,11 @@ queue.about.add = {
     max = { "natural?", doc = "The maximum queue length." },
     id = { "name?", doc = "If the queue has an item with this ID, nothing is added. An ID has up to 255 bytes, and " ..
                           "cannot contain `/` or start with `#`." },
+    again = { "boolean?", doc = "If true, `value` replaces that of the item with this `id`. If that item is " ..
+                                "claimed, `value` is delivered after its claim has ended." },
     delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds",
               doc = "The milliseconds before the item can be delivered." },
-    max_attempts = { "natural?", min = 1, doc = "After this many failed attempts, the item is kept as a dead letter " ..
-                                                "and no longer delivered." },
+    max_attempts = MAX_ATTEMPTS,
   },
   result = {
     item = "string",
@@ -357,11 +452,12 @@ function queue.add(tx, args)
       tx:fail("the item's `id` must not start with #, which is reserved for generated IDs",
               { code = "bad_argument", argument = "id" })
     end
-    if args.max_attempts and #args.path + #"/.meta/dead/" + #args.id > PATH_BYTES_MAX then
+    if #args.path + #"/.meta/dead/" + #args.id > PATH_BYTES_MAX then
       tx:fail("the queue's path and the item's `id` are too long together: shorten one of them",
               { code = "bad_argument", argument = "id" })
     end
     local record <const> = find_by_id(tx, args.path, args.id)
+    if record and args.again then return add_again(tx, args, record) end
     if record then return { item = name_of(record.node), id = args.id, added = false } end
   end
   if args.max then check_room(tx, args) end
@@ -371,21 +467,53 @@ function queue.add(tx, args)
   return { item = tx:create(prefix, args.value, ITEM):sub(#items + 2) }
 end
 
+-- The milliseconds for which a suspect is still kept apart from other items.
+local function isolation_left(tx, record, since)
+  if not record or (record.losses or 0) < SUSPECT_LOSSES then return 0 end
+  return (since or tx:now()) + doubled(ISOLATION_MS, record.losses - SUSPECT_LOSSES) - tx:now()
+end
+
+-- U8, for a session that already holds the claim `other`. Returns for how long it may not claim the
+-- item of `record` as well. If it may, `other` is no longer alone.
+local function keep_apart(tx, path, record, other)
+  local held <const> = record_of(tx, path, name_of(other))
+  local is_alone <const> = held and held.alone
+  local held_ms <const> = is_alone and isolation_left(tx, held, tx:stat(other).ctime) or 0
+  if held_ms > 0 then return held_ms end
+  local left_ms <const> = isolation_left(tx, record, record and record.since)
+  if left_ms > 0 and not record.since then
+    record.since = tx:now()
+    save(tx, path, record)
+  elseif left_ms <= 0 and is_alone then
+    held.alone = nil
+    save(tx, path, held)
+  end
+  return left_ms
+end
+
 -- Hands the next item to `give`, or waits for one; nil when it may not wait. With `try` it
 -- waits for the search only: that there is nothing can be said at its end.
-local function serve(tx, args, give)
+local function serve(tx, args, give, claims)
   local path <const> = args.path
   local mine <const>, ahead <const> = tx:place(path)
-  local tracked <const> = not ahead and has_tracked(tx, path)
+  local tracked = not ahead and has_tracked(tx, path)
   local item, look, within, unfinished = nil, nil, nil, nil
-  if not ahead then
-    item, look, within, unfinished = (tracked and find_tracked or find_item)(tx, path, args, mine)
+  if not ahead and not tracked then
+    local claimed <const> = tx:count(path .. "/claimed")
+    tracked = claimed > 0 and claimed > tx:count(path .. "/claims")
+    item = not tracked and tx:first(path .. "/items")
   end
+  if tracked then item, look, within, unfinished = find_tracked(tx, path, args, mine) end
   if look then look_from(tx, path, look) end
 
   if item then
     if mine then tx:leave(path) end
-    return give(tx, path, item, tracked and record_of(tx, path, name_of(item)), args.lease)
+    local record <const> = tracked and record_of(tx, path, name_of(item))
+    local other <const> = claims and (tracked or args.lease or args.max_attempts) and tx:owned(path .. "/claims")
+    local left_ms <const> = other and keep_apart(tx, path, record, other) or 0
+    if left_ms <= 0 then return give(tx, args, item, record, other) end
+    if args.try then return nil end
+    return tx:wait(other, item, { within = math.max(left_ms, LOOK_AGAIN_MS) }) -- outside the line, so others pass
   end
   unfinished = unfinished or look
   local again <const> = { within = unfinished and LOOK_AGAIN_MS or within }
@@ -413,10 +541,10 @@ local function take_out(tx, path, item)
   return { item = item_name(path, item), value = value }
 end
 
-local function take_it(tx, path, item, record)
-  local found <const> = take_out(tx, path, item)
+local function take_it(tx, args, item, record)
+  local found <const> = take_out(tx, args.path, item)
   if not record then return found end
-  forget(tx, path, record)
+  finish(tx, args.path, record)
   found.id, found.attempts = record.id, record.attempts + 1
   return found
 end
@@ -436,15 +564,17 @@ function queue.take(tx, args)
   return serve(tx, args, take_it)
 end
 
-local function claim_it(tx, path, item, record, lease)
+local function claim_it(tx, args, item, record, other)
+  local path <const>, lease <const> = args.path, args.lease
   local found <const> = take_out(tx, path, item)
   local claim <const> = path .. "/claims/" .. found.item
   tx:create(path .. "/claimed/" .. found.item, found.value, PARENTS)
   tx:create(claim, nil, lease and { ephemeral = true, parents = true, lease = lease } or EPHEMERAL)
   found.path, found.token = claim, tx.zxid
-  record = record or lease and track(tx, path, found.item)
+  record = record or (lease or args.max_attempts) and track(tx, path, found.item, 0)
   if record then
     record.attempts, record.node, record.unused = record.attempts + 1, "/claimed/" .. found.item, nil
+    record.limit, record.alone, record.since = args.max_attempts, not other or nil, nil
     save(tx, path, record)
     found.id, found.attempts = record.id, record.attempts
   end
@@ -461,6 +591,7 @@ queue.about.claim = {
     try = TRY,
     lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
               doc = "The milliseconds after which the worker loses its claim." },
+    max_attempts = MAX_ATTEMPTS,
   },
   result = { "record?", doc = "Nil if you passed `try = true` and no item was immediately available.", fields = {
     item = "string",
@@ -475,7 +606,7 @@ function queue.claim(tx, args)
   tx:overdraft()
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
-  return serve(tx, args, claim_it)
+  return serve(tx, args, claim_it, true)
 end
 
 -- The claim's node, given by its own path or by the queue's; nil: it has ended.
@@ -507,21 +638,38 @@ queue.about.done = {
 function queue.done(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
   if item then tx:delete(item) end
-  if record then forget(tx, path, record) end
+  if record then finish(tx, path, record) end
   return { done = item ~= nil }
 end
 
+-- A worker that reports a failure has survived the item, which is therefore no suspect.
+local function fail_claimed(tx, path, item, record, how)
+  record = record or track(tx, path, name_of(item), 1)
+  record.losses = nil
+  return fail_attempt(tx, path, record, how)
+end
+
+-- U2. The item returns under its name.
+local function put_back(tx, path, item, record)
+  local value <const>, node <const> = tx:get(item), "/items/" .. name_of(item)
+  tx:delete(item)
+  if record and follower_of(tx, path, record) then return finish(tx, path, record) end
+  tx:create(path .. node, value, PARENTS)
+  if not record then return end
+  record.attempts, record.node, record.alone = record.attempts - 1, node, nil
+  save(tx, path, record)
+end
+
 queue.about.give_back = {
-  doc = "Puts a claimed item back at the front. If its attempts are counted, as with `max_attempts`, the call acts " ..
-        "like `queue.retry`.",
+  doc = "Ends a claim like `queue.retry`, unless you pass `unused`.",
   args = {
     path = "path",
     token = "integer",
     item = "string?",
     unused = { "boolean?", check = false,
-               doc = "True if the worker never started on the item. It is then delivered next, and no attempt is " ..
-                     "counted." },
-    error = { "bytes?", check = false, doc = "Why processing failed. Kept only if the item's attempts are counted." },
+               doc = "True if the item is not at fault, as at a shutdown. It keeps its position, and no attempt " ..
+                     "is counted." },
+    error = { "bytes?", check = false, doc = ERROR_DOC },
     ["..."] = "any",
   },
   result = {
@@ -532,15 +680,11 @@ queue.about.give_back = {
 function queue.give_back(tx, args)
   tx:overdraft()
   local item <const>, path <const>, record <const> = end_claim(tx, args)
-  if record and not args.unused then
-    local reason <const> = type(args.error) == "string" and args.error or "the worker returned the item to the queue"
-    fail_attempt(tx, path, record, reason:sub(1, ERROR_BYTES_MAX))
+  if item and (args.unused or not record and #path > TRACKED_PATH_BYTES_MAX) then
+    put_back(tx, path, item, record)
   elseif item then
-    look_from(tx, path, item)
-  end
-  if record and args.unused then
-    record.attempts, record.unused = record.attempts - 1, true
-    save(tx, path, record)
+    local reason <const> = type(args.error) == "string" and args.error or "the worker returned the item to the queue"
+    fail_claimed(tx, path, item, record, { error = reason })
   end
   return { returned = item ~= nil, released = item ~= nil }
 end
@@ -553,24 +697,24 @@ queue.about.retry = {
     item = "string?",
     delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds", doc =
       "The milliseconds before the item can be delivered." },
-    error = { "bytes?", doc = "The reason why the attempt failed. Only the first 1,024 bytes are kept." },
+    backoff = { "natural?", max = TIME_MS_MAX, unit = "milliseconds",
+                doc = "The `delay` after the first attempt. It doubles with each further one, up to 5 minutes." },
+    give_up = { "boolean?", doc = "If true, the item becomes a dead letter at once." },
+    error = { "bytes?", doc = ERROR_DOC },
     ["..."] = "any",
   },
   result = {
     returned = { "boolean", doc = "False if the claim had already ended." },
     dead = { "boolean", doc = "True if the item is now a dead letter." },
+    delay = { "natural?", doc = "The milliseconds until the item's next attempt." },
   },
 }
 function queue.retry(tx, args)
   tx:overdraft()
-  local item <const>, path <const>, record = end_claim(tx, args)
+  local item <const>, path <const>, record <const> = end_claim(tx, args)
   if not item then return { returned = false, dead = false } end
-  if not record then
-    record = track(tx, path, name_of(item))
-    record.attempts = 1
-  end
-  fail_attempt(tx, path, record, args.error and args.error:sub(1, ERROR_BYTES_MAX), args.delay)
-  return { returned = true, dead = is_exhausted(record) }
+  local delay <const> = fail_claimed(tx, path, item, record, args)
+  return { returned = true, dead = not delay, delay = delay }
 end
 
 queue.about.extend = {
@@ -590,7 +734,8 @@ end
 -- Whether an item's last attempt was abandoned, and no taker has moved it to the dead letters yet.
 local function is_unmoved_dead(tx, path, record)
   local name <const> = record.node:match("^/claimed/(.*)")
-  return name ~= nil and is_exhausted(record) and not tx:exists(path .. "/claims/" .. name)
+  return name ~= nil and record.alone and not record.next and is_exhausted(record) and
+         not tx:exists(path .. "/claims/" .. name)
 end
 
 local function unmoved_dead_ids(tx, path, after)
@@ -600,8 +745,8 @@ local function unmoved_dead_ids(tx, path, after)
   for _ = 1, LOOKS_MAX do
     if not item or abandoned <= 0 or is_tired(tx) then break end
     if not tx:exists(path .. "/claims" .. item:sub(#path + #"/claimed" + 1)) then
-      local record <const> = failed_record(tx, path, item)
-      if record and is_exhausted(record) and record.id > (after or "") then ids[#ids + 1] = record.id end
+      local record <const> = record_of(tx, path, name_of(item))
+      if record and record.id > (after or "") and is_unmoved_dead(tx, path, record) then ids[#ids + 1] = record.id end
       abandoned = abandoned - 1
     end
     item = tx:next(item)
@@ -667,8 +812,7 @@ function queue.requeue(tx, args)
   local is_dead <const> = record and (record.node == "/.meta/dead/" .. args.id or
                                       is_unmoved_dead(tx, args.path, record))
   if not is_dead then return { requeued = false } end
-  record.attempts, record.error = 0, nil
-  enqueue(tx, args.path, record, lift(tx, args.path, record))
+  restart(tx, args.path, record, lift(tx, args.path, record))
   return { requeued = true }
 end
 
@@ -687,6 +831,8 @@ function queue.remove(tx, args)
              "claim has ended"):format(args.id),
             { code = "claimed" })
   end
+  local follower <const> = follower_of(tx, args.path, record)
+  if follower then tx:delete(follower) end
   tx:delete(args.path .. record.node)
   forget(tx, args.path, record)
   return { removed = true }
@@ -724,12 +870,13 @@ local function add_tracked_counts(tx, path, summary)
 end
 
 -- Approximates find_tracked without writing.
-local function preview_tracked(tx, path, item)
-  local record <const> = failed_record(tx, path, item)
-  if item and not record then return item end
+local function preview(tx, path)
+  local item <const> = find_abandoned(tx, path)
+  local is_failed <const>, record <const> = has_failed(tx, path, item)
+  if item and not is_failed then return item end
   local delayed <const> = tx:first(path .. "/.meta/delayed")
   return tx:first(path .. "/items") or delayed and due_in(tx, delayed) <= 0 and delayed or
-         record and not is_exhausted(record) and item or nil
+         not (record and is_unmoved_dead(tx, path, record)) and item or nil
 end
 
 queue.about.peek = {
@@ -746,13 +893,10 @@ queue.about.peek = {
 }
 function queue.peek(tx, args)
   tx:check_kind(args.path, "queue")
-  local path <const>, item = args.path, find_item(tx, args.path)
+  local path <const>, item <const> = args.path, preview(tx, args.path)
   local summary <const> = { size = tx:count(path .. "/items"), claimed = tx:count(path .. "/claimed"),
                             waiting = tx:waiting(path) }
-  if has_tracked(tx, path) then
-    item = preview_tracked(tx, path, item)
-    add_tracked_counts(tx, path, summary)
-  end
+  if has_tracked(tx, path) then add_tracked_counts(tx, path, summary) end
   summary.next = item and tx:get(item)
   return summary
 end
@@ -781,6 +925,90 @@ function queue.state(tx, args)
                             abandoned = claimed - tx:count(path .. "/claims"),
                             waiting = tx:waiting(path) }
   return has_tracked(tx, path) and add_tracked_counts(tx, path, summary) or summary
+end
+
+-- --- inspection ---
+
+-- The milliseconds for which the oldest item has been ready: the first of some priority, or the first due one.
+local function oldest_age(tx, path)
+  local delayed <const> = tx:first(path .. "/.meta/delayed")
+  local age, item = delayed and due_in(tx, delayed) <= 0 and -due_in(tx, delayed) or nil, tx:first(path .. "/items")
+  while item and not is_tired(tx) do
+    age = math.max(age or 0, tx:now() - tx:stat(item).ctime)
+    local priority <const> = name_of(item):match("^%d%d%d%-")
+    item = tx:next(priority and ("%s/items/%s:"):format(path, priority) or item)
+  end
+  return age
+end
+
+queue.about.status = {
+  doc = "Returns the counts of `queue.state` and the age of the oldest item.",
+  args = { path = "path" },
+  result = { "record?", fields = {
+    size = "natural", claimed = "natural", abandoned = "integer", waiting = "natural", delayed = "natural",
+    dead = "natural",
+    oldest = { "natural?", doc = "The milliseconds for which the oldest item in `size` has been ready." },
+  } },
+}
+function queue.status(tx, args)
+  local summary <const> = queue.state(tx, args)
+  if not summary then return nil end
+  summary.delayed, summary.dead, summary.oldest = summary.delayed or 0, summary.dead or 0, oldest_age(tx, args.path)
+  return summary
+end
+
+local function describe(tx, node, record, state)
+  local stat <const> = tx:stat(node)
+  return stat and {
+    id = record and record.id, item = name_of(node), state = state, attempts = record and record.attempts or 1,
+    error = record and record.error, age = math.max(0, tx:now() - stat.ctime), size = stat.dataLength,
+    due = state == "delayed" and math.max(0, due_in(tx, node)) or nil,
+    value = (tx:get(node) or ""):sub(1, PREVIEW_BYTES) }
+end
+
+local function describe_claimed(tx, path, name)
+  local record <const> = record_of(tx, path, name)
+  local state <const> = tx:exists(path .. "/claims/" .. name) and "claimed" or
+                        record and is_unmoved_dead(tx, path, record) and "dead" or "abandoned"
+  if record and state ~= "claimed" then record.error = ABANDONED end
+  return describe(tx, path .. "/claimed/" .. name, record, state)
+end
+
+local STATES <const> = { items = "ready", [".meta/delayed"] = "delayed", [".meta/dead"] = "dead" }
+
+local function describe_failed(tx, path, id)
+  local record <const> = record_by_id(tx, path, id)
+  local state <const> = record and record.attempts > 0 and STATES[record.node:match("^/(.*)/")]
+  return state and describe(tx, path .. record.node, record, state)
+end
+
+queue.about.inspect = {
+  doc = "Returns a page of the items that are claimed or have failed, with the first 200 bytes of each value. " ..
+        "A page can be empty although `more` is true.",
+  args = { path = "path", after = { "string?", doc = "The `after` of the previous page." } },
+  result = {
+    items = { "list", of = { item = "string", id = "string?", state = "string", attempts = "natural", age = "natural",
+                             due = "natural?", error = "bytes?", size = "natural", value = "bytes" } },
+    more = "boolean",
+    after = "string?",
+  },
+}
+function queue.inspect(tx, args)
+  tx:check_kind(args.path, "queue")
+  local path <const>, items <const>, looks, bytes = args.path, array {}, 0, 0
+  local first, after = (args.after or ""):match("^([12])/(.+)$")
+  for part = tonumber(first or "1"), 2 do
+    for _, name in ipairs(tx:children(path .. (part == 1 and "/claimed" or "/.meta/ids"), after, INSPECTED_MAX)) do
+      local found <const> = (part == 1 and describe_claimed or describe_failed)(tx, path, name)
+      if found then items[#items + 1], bytes = found, bytes + found.size end
+      looks = looks + 1
+      if looks == INSPECTED_MAX or #items == PAGE_MAX or bytes > VALUE_BYTES_MAX or is_tired(tx) then
+        return { items = items, more = true, after = part .. "/" .. name }
+      end
+    end
+    after = nil
+  end
+  return { items = items, more = false }
 end
 
 return queue

@@ -135,17 +135,21 @@ test("the item of a worker that died is the next one for who waits", function(t)
   t:equal(t:call("queue.peek", { path = "/q" }).claimed, 1)
 end)
 
-test("an item that is given back comes before all others", function(t)
-  local worker <const> = t:session()
-  add(t, "one")
-  add(t, "two")
-  local claim <const> = worker:call("queue.claim", { path = "/q" })
-  t:equal(worker:call("queue.give_back",
-                      { path = "/q", item = claim.item, token = claim.token }),
-          { returned = true, released = true })
-  t:equal(value_of(take(t)), "one")
-  t:equal(value_of(take(t)), "two")
-end)
+for name, case in pairs {
+  ["is unused keeps its position"] = { "one", function(s, c) c.unused = true s:call("queue.give_back", c) end },
+  ["is given back steps aside"] = { "two", function(s, c) s:call("queue.give_back", c) end },
+  ["has lost its worker steps aside"] = { "two", function(s) s:close() end },
+} do
+  test("an item that " .. name, function(t)
+    local worker <const> = t:session()
+    add(t, "one")
+    add(t, "two")
+    case[2](worker, worker:call("queue.claim", { path = "/q" }))
+    t:equal(t:call("queue.peek", { path = "/q" }).next, case[1])
+    t:equal({ value_of(take(t)), take(t) ~= nil, take(t) }, { case[1], true })
+    t:equal(t:exists("/q/.meta"), case[1] == "two")
+  end)
+end
 
 test("thousands may be claimed: the items of who dies are found all the same", function(t)
   local crowd <const>, dead <const>, heir <const> = t:session(), t:session(), t:session()
@@ -165,7 +169,7 @@ test("thousands may be claimed: the items of who dies are found all the same", f
   t:equal(first:value().value, "item 1999")
   local back <const> = second:value()
   t:equal(back.value, "item 3999")
-  heir:call("queue.give_back", { path = "/q", item = back.item, token = back.token })
+  heir:call("queue.give_back", { path = "/q", item = back.item, token = back.token, unused = true })
   add(t, "newer")
   t:equal(claim(heir).value, "item 3999", "what is given back is found at once")
 end)
@@ -220,7 +224,7 @@ test("with try, too, the items of who died are all found, in their order", funct
   end
   t:equal(heir:call("queue.claim", { path = "/q", try = true }), nil)
   t:equal(t:call("queue.state", { path = "/q" }),
-          { size = 0, claimed = 2500 - 833, abandoned = 0, waiting = 0 })
+          { size = 0, claimed = 2500 - 833, abandoned = 0, waiting = 0, delayed = 0, dead = 0 })
 end)
 
 test("with try nobody is told that there is nothing before all was looked through", function(t)
@@ -280,7 +284,8 @@ explore("an item is delivered to one worker at a time, and is never lost", {
       if value then is_claimed[value] = true end
     end
     for _ in pairs(open) do count = count + 1 end
-    t:equal(#t:children("/q/items") + #t:children("/q/claimed"), count, "the number of items")
+    t:equal(#t:children("/q/items") + #t:children("/q/claimed") + #t:children("/q/.meta/delayed"), count,
+            "the number of items")
   end,
-  keeps = { "/q/items/*", "/q/claimed/*", "/q/claims", "/q/look" },
+  keeps = { "/q/items/*", "/q/claimed/*", "/q/claims", "/q/look", "/q/.meta/**" },
 })

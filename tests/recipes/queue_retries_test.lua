@@ -14,6 +14,16 @@ local function retry(session, claimed, delay, reason)
   return session:call("queue.retry", { path = claimed.path, token = claimed.token, delay = delay, error = reason })
 end
 
+-- Each of `count` workers claims one item, and then all of them die.
+local function claim_and_crash(t, count)
+  local workers <const> = {}
+  for i = 1, count do
+    workers[i] = t:session()
+    t:ok(claim(workers[i]))
+  end
+  for _, worker in ipairs(workers) do worker:close() end
+end
+
 local function state(t) return t:query("queue.state", { path = "/q" }).value end
 local function dead(t, after) return t:query("queue.dead", { path = "/q", after = after }).value end
 
@@ -27,7 +37,6 @@ end
 test("plain items store and return nothing new", function(t)
   local ann <const> = t:session()
   t:equal(add(t, "a", { delay = 0 }), { item = "500-0000000000" })
-  ann:call("queue.give_back", claim(ann))
   t:equal(claim(ann).attempts, nil)
   t:equal(t:exists("/q/.meta"), false)
 end)
@@ -106,7 +115,7 @@ test("retry delays a plain item and counts its attempts from then on", function(
   local ann <const> = t:session()
   add(t, "a", { priority = 7 })
   local claimed <const> = claim(ann)
-  t:equal(retry(ann, claimed, 500), { returned = true, dead = false })
+  t:equal(retry(ann, claimed, 500), { returned = true, dead = false, delay = 500 })
   t:equal(retry(ann, claimed), { returned = false, dead = false })
   t:equal(claim(ann), nil)
   t:advance(500)
@@ -165,15 +174,16 @@ test("a dead letter keeps its error, and can be requeued or removed", function(t
 end)
 
 test("the largest values pass through delays and dead letters", function(t)
-  local ann <const>, value <const> = t:session(), ("x"):rep(1000000)
+  local workers <const>, value <const> = {}, ("x"):rep(1000000)
   for i = 1, 4 do add(t, value, { id = ("i"):rep(254) .. i, delay = 10, max_attempts = 1 }) end
   t:advance(10)
   local claims <const> = {}
-  for i = 1, 4 do claims[i] = ann:start("queue.claim", { path = "/q" }) end
+  for i = 1, 4 do workers[i] = t:session() end
+  for i = 1, 4 do claims[i] = workers[i]:start("queue.claim", { path = "/q" }) end
   t:advance(200)
   for i = 1, 4 do t:equal(#claims[i]:value().value, #value) end
-  retry(ann, claims[4]:value(), nil, ("e"):rep(5000))
-  ann:close()
+  retry(workers[4], claims[4]:value(), nil, ("e"):rep(5000))
+  for i = 1, 4 do workers[i]:close() end
   t:session():start("queue.claim", { path = "/q" })
   t:advance(100)
   local pages, page = 0, {}
@@ -182,11 +192,10 @@ test("the largest values pass through delays and dead letters", function(t)
 end)
 
 test("a backlog of due and abandoned items is worked off in steps", function(t)
-  local ann <const>, count <const> = t:session(), 230
+  local count <const> = 230
   for _ = 1, count do add(t, "x", { delay = 10, max_attempts = 1 }) end
   t:advance(10)
-  for _ = 1, count do t:ok(claim(ann)) end
-  ann:close()
+  claim_and_crash(t, count)
   local waiter <const> = t:session():start("queue.claim", { path = "/q" })
   t:advance(200)
   t:equal({ waiter:waits(), state(t).dead, #dead(t).items, #dead(t, dead(t).after).items }, { true, count, 200, 30 })
@@ -196,11 +205,11 @@ test("an abandoned last attempt is a dead letter before a taker moves it", funct
   local ann <const>, bob <const> = t:session(), t:session()
   for _, id in ipairs { "c", "b", "a", "held" } do add(t, id, { id = id, max_attempts = 1 }) end
   add(t, "again", { id = "again", max_attempts = 2 })
-  claim(ann, 200)
+  claim(t:session(), 200)
   retry(ann, claim(ann))
   claim(bob)
   claim(ann)
-  claim(bob)
+  claim(t:session(), 200)
   bob:close()
   t:advance(1000)
   local listed, page = {}, {}
@@ -218,12 +227,8 @@ test("an abandoned last attempt is a dead letter before a taker moves it", funct
 end)
 
 test("dead letters are listed while thousands of items are claimed", function(t)
-  local ann <const> = t:session()
-  for _ = 1, 1100 do
-    add(t, "x", { max_attempts = 1 })
-    claim(ann)
-  end
-  ann:close()
+  for _ = 1, 1100 do add(t, "x", { max_attempts = 1 }) end
+  claim_and_crash(t, 1100)
   t:equal({ #dead(t).items, dead(t).more }, { 200, true })
 end)
 
@@ -356,6 +361,178 @@ test("a dead letter with the longest path can be requeued and removed", function
     t:ok(retry(ann, ann:call("queue.claim", { path = args.path })).dead)
     t:equal(t:call(step[1], args), step[2])
   end
+end)
+
+test("failures back off, up to five minutes, and the item is never dropped", function(t)
+  local ann <const> = t:session()
+  add(t, "a")
+  for _, seconds in ipairs { 0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300 } do
+    t:equal(retry(ann, claim(ann)).delay, 1000 * seconds)
+    t:ok(seconds == 0 or not claim(ann))
+    t:advance(1000 * seconds)
+  end
+  t:equal(claim(ann).attempts, 13)
+end)
+
+test("a worker sets its own backoff and attempts, and can give up at once", function(t)
+  local ann <const> = t:session()
+  local function fail(args)
+    local claimed <const> = ann:call("queue.claim", { path = "/q", max_attempts = 3 })
+    args.path, args.token = claimed.path, claimed.token
+    local result <const> = ann:call("queue.retry", args)
+    t:advance(100)
+    return result.dead or result.delay
+  end
+  add(t, "a", { max_attempts = 9 })
+  t:equal({ fail { backoff = 20 }, fail { backoff = 20 }, fail {} }, { 20, 40, true })
+  add(t, "b")
+  t:equal(fail { give_up = true, error = "invalid" }, true)
+  add(t, "c")
+  ann:call("queue.claim", { path = "/q", max_attempts = 1 })
+  ann:close()
+  t:equal({ claim(t:session()), state(t).dead, dead(t).items[2].error }, { nil, 3, "invalid" })
+end)
+
+-- A worker with four slots, which dies if it gets "poison". Returns the values that it has finished.
+local function run_worker(t, finished)
+  local worker <const>, calls <const> = t:session(), {}
+  for _ = 1, 20 do
+    for i = 1, 4 do calls[i] = calls[i] or worker:start("queue.claim", { path = "/q" }) end
+    t:advance(500)
+    for i = 1, 4 do
+      if not calls[i]:waits() and calls[i]:value().value == "poison" then return worker:close() end
+    end
+    for i = 1, 4 do
+      if not calls[i]:waits() and calls[i]:value().value ~= "poison" then
+        finished[#finished + 1] = calls[i]:value().value
+        worker:call("queue.done", calls[i]:value())
+        calls[i] = false
+      end
+    end
+  end
+  worker:close()
+end
+
+for position = 1, 4 do
+  test("a crash makes a dead letter only of the item that causes it, at position " .. position, function(t)
+    local finished <const> = {}
+    for i = 1, 4 do add(t, i == position and "poison" or "valid", { max_attempts = 1 }) end
+    for _ = 1, 4 do run_worker(t, finished) end
+    t:equal({ finished, state(t).dead, dead(t).items[1].value }, { { "valid", "valid", "valid" }, 1, "poison" })
+  end)
+end
+
+local function add_suspect(t)
+  add(t, "suspect", { max_attempts = 3 })
+  for _ = 1, 2 do claim_and_crash(t, 1) end
+  t:equal(claim(t:session()), nil)
+  t:advance(1000)
+end
+
+test("a suspect holds up the rest of its session for a limited time, and no other session", function(t)
+  local ann <const> = t:session()
+  add_suspect(t)
+  t:equal(claim(ann).value, "suspect")
+  for _, value in ipairs { "a", "b" } do add(t, value) end
+  local second <const> = ann:start("queue.claim", { path = "/q" })
+  t:equal({ second:waits(), claim(t:session()).value }, { true, "a" })
+  t:advance(3100)
+  t:equal(second:value().value, "b")
+  ann:close()
+  t:equal({ claim(t:session()).value, state(t).dead }, { "b", 0 })
+end)
+
+test("a suspect waits for an idle session for a limited time", function(t)
+  local ann <const> = t:session()
+  add(t, "hangs")
+  claim(ann)
+  add_suspect(t)
+  local second <const> = ann:start("queue.claim", { path = "/q" })
+  t:ok(second:waits())
+  t:advance(3100)
+  t:equal(second:value().value, "suspect")
+end)
+
+for name, finish in pairs {
+  ["is done"] = function(session, claimed) session:call("queue.done", claimed) end,
+  ["gives up"] = function(session, claimed) claimed.give_up = true session:call("queue.retry", claimed) end,
+  ["is given back"] = function(session, claimed) claimed.unused = true session:call("queue.give_back", claimed) end,
+  ["crashes"] = function(session) session:close() end,
+} do
+  test("the newest value of an ID follows a run that " .. name, function(t)
+    local ann <const>, bob <const> = t:session(), t:session()
+    for _, value in ipairs { "1", "2" } do add(t, value, { id = "job", again = true, max_attempts = 1 }) end
+    local running <const> = claim(ann)
+    for _, value in ipairs { "3", "4" } do t:ok(add(t, value, { id = "job", again = true }).added) end
+    local follower <const> = bob:start("queue.claim", { path = "/q" })
+    t:advance(200000)
+    t:equal({ running.value, follower:waits() }, { "2", true })
+    finish(ann, running)
+    t:equal({ follower:value().id, follower:value().value, follower:value().attempts }, { "job", "4", 1 })
+    bob:call("queue.done", follower:value())
+    assert_empty(t)
+  end)
+end
+
+test("a new value revives a dead letter", function(t)
+  local ann <const> = t:session()
+  add(t, "1", { id = "job", max_attempts = 1 })
+  retry(ann, claim(ann))
+  add(t, "2", { id = "job", again = true })
+  t:equal(t:call("queue.take", { path = "/q" }).value, "2")
+  assert_empty(t)
+end)
+
+test("a follower is delivered after a 0.5.0 leader has finished the run before it", function(t)
+  add(t, "1", { id = "job" })
+  local item <const> = claim(t:session()).item
+  add(t, "2", { id = "job", again = true })
+  for _, node in ipairs { "claims/" .. item, "claimed/" .. item, ".meta/names/" .. item, ".meta/ids/job" } do
+    t:delete("/q/" .. node)
+  end
+  t:advance(60000)
+  local follower <const> = t:call("queue.take", { path = "/q" })
+  t:equal({ follower.id, follower.value }, { "job", "2" })
+  assert_empty(t)
+end)
+
+test("a queue whose path leaves no room for tracking still delivers its failed items", function(t)
+  local args <const> = { path = "/" .. ("q"):rep(999) }
+  t:call("queue.add", { path = args.path, value = "a" })
+  for _ = 1, 3 do
+    local ann <const> = t:session()
+    ann:call("queue.give_back", ann:call("queue.claim", args))
+    ann:call("queue.claim", args)
+    ann:close()
+  end
+  t:equal(t:call("queue.take", args).value, "a")
+end)
+
+test("the status has the age of the oldest item of any priority", function(t)
+  t:equal(t:query("queue.status", { path = "/q" }).value, nil)
+  add(t, "old", { priority = 900 })
+  t:advance(5000)
+  for _, priority in ipairs { 1, 900, 999 } do add(t, "new", { priority = priority }) end
+  t:equal(t:query("queue.status", { path = "/q" }).value.oldest // 1000, 5)
+end)
+
+test("every item that is claimed or has failed is listed once, among many others", function(t)
+  local ann <const>, found <const>, page = t:session(), {}, {}
+  for _, id in ipairs { "delayed", "dead", "ready", "claimed", "abandoned" } do
+    add(t, id, { id = id, max_attempts = id == "dead" and 1 or nil })
+  end
+  for i = 1, 1200 do add(t, "valid", { id = "e" .. i }) end
+  for _, delay in ipairs { 9000, 0, 0 } do retry(ann, claim(ann), delay, "why") end
+  claim(ann)
+  claim_and_crash(t, 1)
+  repeat
+    page = t:query("queue.inspect", { path = "/q", after = page.after }).value
+    for _, item in ipairs(page.items) do
+      t:equal({ item.state, item.value, item.error ~= nil }, { item.id, item.id, item.id ~= "claimed" })
+      found[#found + 1] = item.id
+    end
+  until not page.more
+  t:equal(found, { "claimed", "abandoned", "dead", "delayed", "ready" })
 end)
 
 explore("an item is stored once until it is done, and never exceeds its attempts", {

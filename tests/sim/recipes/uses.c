@@ -127,7 +127,8 @@ static uint64_t items_left(const struct world *w)
 {
     struct kv_view *v = leaders_view(w);
 
-    return v == NULL ? 1 : count_below(v, "items") + count_below(v, "claimed");
+    if (v == NULL) return 1;
+    return count_below(v, "items") + count_below(v, "claimed") + count_below(v, ".meta/delayed");
 }
 
 /* What only the dead have claimed comes back when their sessions end. To ask for that all the
