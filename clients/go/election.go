@@ -34,8 +34,9 @@ func (c *Client) Lead(ctx context.Context, path, value string) (*Grant, error) {
 // cancels the task's context, waits for the task to return and campaigns again. It opens a new
 // session if necessary, and it continues through outages of any length.
 //
-// If task returns during its term, WhileLeading resigns and returns the task's error. It also
-// returns when ctx is done, when the client is closed, or when the cluster rejects the campaign.
+// If task fails or panics during its term, WhileLeading reports that, resigns, pauses and campaigns
+// again. If task returns nil, WhileLeading resigns and returns nil. It also returns when ctx is done,
+// when the client is closed, or when the cluster rejects the campaign.
 func (c *Client) WhileLeading(ctx context.Context, path, value string, task func(ctx context.Context, term *Grant) error) error {
 	l := c.startLoop("leader", c.FullPath(path))
 	defer l.end()
@@ -48,10 +49,20 @@ func (c *Client) WhileLeading(ctx context.Context, path, value string, task func
 		switch {
 		case err == nil:
 			l.enter(loopActive)
-			if err = term.do(ctx, task, true); term.Err() == nil {
+			err = term.do(ctx, func(ctx context.Context, term *Grant) error {
+				return recovering(func() error { return task(ctx, term) })
+			}, true)
+			if l.enter(loopWaiting); term.Err() != nil {
+				continue
+			}
+			// After the loss of an enclosing grant, every task would fail.
+			if err == nil || ctx.Err() != nil || c.checkEnclosing(ctx, nil) != nil {
 				return err
 			}
-			l.enter(loopWaiting)
+			l.printFailure("election.run", err)
+			if err = l.backOff(ctx, "election.run", err); err != nil {
+				return err
+			}
 		case !isTransient(err):
 			return err
 		default:

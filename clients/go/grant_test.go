@@ -127,15 +127,18 @@ func TestExcessWaitersBlockNeitherOtherLocksNorReleases(t *testing.T) {
 
 func TestWhileLeadingResignsWhenTheTaskReturns(t *testing.T) {
 	ctx, c, path := begin(t)
-	finished, terms := errors.New("finished"), 0
-	equal(t, c.WhileLeading(ctx, path, "a", func(ctx context.Context, _ *tidelock.Grant) error {
+	terms := 0
+	expect(t, c.WhileLeading(ctx, path, "a", func(ctx context.Context, _ *tidelock.Grant) error {
 		if terms++; terms == 2 {
-			return finished
+			panic("a bug of the task")
+		} else if terms == 3 {
+			return nil
 		}
 		shared.ExpireSession(t, c)
 		<-ctx.Done()
 		return ctx.Err()
-	}), finished)
+	}), nil)
+	equal(t, terms, 3)
 	equal(t, must(c.Election(path).Leader(ctx)), nil)
 	expect(t, c.WhileLeading(ctx, "relative", "", nil), tidelock.ErrBadPath)
 }

@@ -1,6 +1,13 @@
 package tidelock
 
-import "time"
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+	"unicode"
+)
 
 const (
 	logQueueMax     = 1024                   // further events are dropped until the logger catches up
@@ -60,4 +67,23 @@ func (c *Client) drain(queue *[]func()) {
 
 func (c *Client) logRetry(level logLevel, operation, path string, cause error, delay time.Duration) {
 	c.log(level, "retrying", "operation", operation, "path", c.localPath(path), "cause", cause.Error(), "delay_ms", delay.Milliseconds())
+}
+
+// printFailure shows a failure of the application's task if there is no logger. The error may contain
+// an item's data, which must not control a terminal.
+func (l *loop) printFailure(operation string, failure error) {
+	if l.client.Logger != nil {
+		return
+	}
+	text := fmt.Sprintf("tidelock: %s %s failed:\n%v", operation, l.Path, failure)
+	if panicked := (*panicError)(nil); errors.As(failure, &panicked) {
+		text += "\n" + strings.TrimSpace(panicked.stack)
+	}
+	text = strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+	fmt.Fprintln(os.Stderr, strings.ReplaceAll(text, "\n", "\n    "))
 }

@@ -93,8 +93,18 @@ func RetryDelay(delay time.Duration) Option {
 	return checkUnit("RetryDelay", delay, argument("retry_delay", milliseconds(delay)))
 }
 
-// MaxAttempts makes [Queue.Add] add an item that becomes a [DeadLetter] when so many of its
-// deliveries have failed.
+// Timeout sets how long a handler of [Queue.Work] may run. The default is five minutes, and 0 means
+// no limit.
+func Timeout(limit time.Duration) Option {
+	return checkUnit("Timeout", limit, argument("timeout", limit))
+}
+
+// Again makes [Queue.AddOnce] replace the value of a waiting item with the same ID, or queue one more
+// run after a running one.
+func Again() Option { return argument("again", true) }
+
+// MaxAttempts makes an item a [DeadLetter] when so many of its deliveries have failed. It applies to
+// [Queue.Add], [Queue.Claim] and [Queue.Work], and the lower limit counts.
 func MaxAttempts(attempts int) Option { return argument("max_attempts", attempts) }
 
 // HealthTimeout makes [Registry.Join] register a member that is marked [StateDown] whenever this

@@ -144,7 +144,7 @@ func (p *partitionLoop) own(ctx context.Context, member *Grant, number int) erro
 		operation := "partitions.acquire"
 		if err == nil {
 			attempts.enter(loopActive)
-			if operation, err = "partitions.task", p.runTask(ctx, &Partition{g, number}); g.Err() != nil {
+			if operation, err = "partitions.run", p.runTask(ctx, &Partition{g, number}); g.Err() != nil {
 				attempts.enter(loopWaiting)
 				continue
 			}
@@ -167,6 +167,10 @@ func (p *partitionLoop) runTask(ctx context.Context, partition *Partition) error
 			return err
 		}
 		err := recovering(func() error { return p.task(taskCtx, partition) })
+		isConsequence := taskCtx.Err() != nil && (errors.Is(err, taskCtx.Err()) || Name(err) != "")
+		if err != nil && !isConsequence {
+			p.printFailure("partitions.run", err)
+		}
 		p.client.mu.Lock()
 		defer p.client.mu.Unlock()
 		g.handedOver = ctx.Err() != nil

@@ -61,13 +61,13 @@ func (q *Queue) Add(ctx context.Context, value []byte, with ...Option) (string, 
 }
 
 // AddOnce is like [Queue.Add], but adds nothing if an item with this ID is in the queue. It reports
-// whether the item was added.
+// whether the item was added, and also accepts [Again].
 func (q *Queue) AddOnce(ctx context.Context, id string, value []byte, with ...Option) (bool, error) {
 	result, err := q.client.call(ctx, "queue.add", Map{"path": q.path, "id": id, "value": value}, with)
 	return result["added"] == true, err
 }
 
-// Claim waits for the next item and claims it. It accepts [Wait], [Lease] and guards.
+// Claim waits for the next item and claims it. It accepts [Wait], [Lease], [MaxAttempts] and guards.
 func (q *Queue) Claim(ctx context.Context, with ...Option) (*Claim, error) {
 	g, err := q.client.waitFor(ctx, claimKind(with), "queue.claim", Map{"path": q.path}, with)
 	return newClaim(g), err
@@ -220,9 +220,20 @@ func (g *Grant) extend(ctx context.Context, with ...Option) error {
 // becomes a dead letter that keeps the reason. It fails with [ErrLockLost] if the claim has ended,
 // and accepts [Delay].
 func (c *Claim) Retry(ctx context.Context, reason string, with ...Option) (dead bool, err error) {
+	result, err := c.retry(ctx, reason, with...)
+	return result["dead"] == true, err
+}
+
+// GiveUp makes the item a dead letter that keeps the reason. It fails like [Claim.Retry].
+func (c *Claim) GiveUp(ctx context.Context, reason string) error {
+	_, err := c.retry(ctx, reason, argument("give_up", true))
+	return err
+}
+
+func (c *Claim) retry(ctx context.Context, reason string, with ...Option) (Map, error) {
 	if !c.Held() {
 		c.startGiveBackUnused() // a claim that has ended only needs to be dismissed
-		return false, c.lost(c.endCause())
+		return nil, c.lost(c.endCause())
 	}
 	caller := scopesOf(ctx)
 	ctx, cancel := c.outliving(ctx)
@@ -234,21 +245,21 @@ func (c *Claim) Retry(ctx context.Context, reason string, with ...Option) (dead 
 	defer client.mu.Unlock()
 	defer c.endConversion()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if result["returned"] != true {
 		c.end(c.deleted())
 		c.dismiss()
-		return false, c.lost(c.deleted())
+		return nil, c.lost(c.deleted())
 	}
 	c.liftScopes(caller)
 	c.end(nil)
 	c.dismiss()
-	return result["dead"] == true, nil
+	return result, nil
 }
 
-// GiveBack releases the claim, so that the item is delivered again. For a tracked item, this is a
-// failed attempt. It does nothing after [Claim.Done], so it can be deferred.
+// GiveBack releases the claim, so that the item is delivered again. This is a failed attempt.
+// It does nothing after [Claim.Done], so it can be deferred.
 func (c *Claim) GiveBack(ctx context.Context) error { return c.ReleaseContext(ctx) }
 
 // GiveBackUnused is like [Claim.GiveBack], but the item is delivered next and keeps its attempt. Use

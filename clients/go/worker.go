@@ -3,13 +3,14 @@ package tidelock
 import (
 	"context"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"time"
 )
 
 const (
 	defaultRetryDelay = time.Second
-	itemDelayMax      = 5 * time.Minute
+	defaultTimeout    = 5 * time.Minute
 )
 
 // worker is one call of Queue.Work.
@@ -19,14 +20,16 @@ type worker struct {
 	handle     func(context.Context, *Claim) error
 	slots      int
 	retryDelay time.Duration
+	timeout    time.Duration
 	claiming   []Option
 	running    int // handlers; protected by the client's mutex
 }
 
 // Work calls handle for each item. The handler runs as a task of [Grant.Do], so its context guards its
 // writes and is cancelled if the claim is lost. If it returns nil, the item is removed. If it fails or
-// panics, the item is delivered again after a delay, or becomes a [DeadLetter]. Work accepts
-// [Concurrency], [RetryDelay] and [Lease], which it extends while the handler runs.
+// panics, the item is delivered again after a delay, or becomes a [DeadLetter]. So it is if the handler
+// exceeds its [Timeout], and Work then continues without waiting for it. Work also accepts [Concurrency],
+// [MaxAttempts], [RetryDelay] and [Lease], which it extends while the handler runs.
 //
 // Work continues through outages and expired sessions. When ctx is done, it lets the running handlers
 // finish, and returns ctx.Err(). When the client is closed, it cancels them, gives their items back
@@ -63,7 +66,7 @@ func (q *Queue) Work(ctx context.Context, handle func(context.Context, *Claim) e
 }
 
 func (q *Queue) newWorker(handle func(context.Context, *Claim) error, with []Option) (*worker, error) {
-	w := &worker{queue: q, handle: handle, slots: 1, retryDelay: defaultRetryDelay}
+	w := &worker{queue: q, handle: handle, slots: 1, retryDelay: defaultRetryDelay, timeout: defaultTimeout}
 	arguments := asMap(applyOptions(with)[argumentsKey])
 	if slots, given := arguments["concurrency"].(int); given {
 		w.slots = slots
@@ -71,12 +74,16 @@ func (q *Queue) newWorker(handle func(context.Context, *Claim) error, with []Opt
 	if delay, given := arguments["retry_delay"]; given {
 		w.retryDelay = asDuration(delay)
 	}
-	if w.slots < 1 || w.retryDelay < 0 || handle == nil {
-		return nil, newError("bad_params", "Work needs a handler, a Concurrency of at least 1, and a RetryDelay that is not negative")
+	if limit, given := arguments["timeout"].(time.Duration); given {
+		w.timeout = limit
+	}
+	if w.slots < 1 || w.retryDelay < 0 || w.timeout < 0 || handle == nil {
+		return nil, newError("bad_params", "Work needs a handler, a Concurrency of at least 1, and durations that are not negative")
 	}
 	w.claiming = append(with[:len(with):len(with)], func(options Map) {
 		delete(asMap(options[argumentsKey]), "concurrency")
 		delete(asMap(options[argumentsKey]), "retry_delay")
+		delete(asMap(options[argumentsKey]), "timeout")
 	})
 	return w, nil
 }
@@ -97,7 +104,7 @@ func (w *worker) serve(ctx context.Context) error {
 			claim.startGiveBackUnused()
 		case err == nil:
 			w.count(1)
-			_ = claim.Do(uncancelled{ctx}, func(ctx context.Context, _ *Grant) error { return w.attempt(ctx, claim) }) // a loss is logged
+			w.process(ctx, claim)
 			w.count(-1)
 		case !isTransient(err):
 			return err
@@ -121,43 +128,90 @@ func (w *worker) count(started int) {
 	}
 }
 
+// process returns when the claim has ended. A handler cannot be forced to return, so it has its own
+// goroutine.
+func (w *worker) process(ctx context.Context, claim *Claim) {
+	ended := make(chan struct{}, 2)
+	go func() {
+		defer func() { ended <- struct{}{} }()
+		_ = claim.Do(uncancelled{ctx}, func(ctx context.Context, _ *Grant) error { // a loss is logged
+			return w.attempt(ctx, claim, func() {
+				w.abandon(claim)
+				ended <- struct{}{}
+			})
+		})
+	}()
+	<-ended
+}
+
 // attempt returns an error only if Claim.Do has to give the item back.
-func (w *worker) attempt(ctx context.Context, claim *Claim) error {
-	if claim.kind.lease != 0 {
-		running, returned := context.WithCancel(context.Background())
-		defer returned()
-		go claim.keepLease(running)
-	}
-	failure := recovering(func() error { return w.handle(ctx, claim) })
-	if failure == nil || !claim.Held() {
+func (w *worker) attempt(ctx context.Context, claim *Claim, overdue func()) error {
+	failure := recovering(func() error {
+		if claim.kind.lease != 0 {
+			running, returned := context.WithCancel(context.Background())
+			defer returned()
+			go claim.keepLease(running)
+		}
+		if w.timeout != 0 {
+			defer time.AfterFunc(w.timeout, overdue).Stop()
+		}
+		return w.handle(ctx, claim)
+	})
+	if failure == nil || claim.Err() != nil {
 		return failure
 	}
-	c, delay := w.queue.client, w.delayAfter(claim.Attempts)
-	c.mu.Lock()
-	c.logRetry(Logger.Warn, "queue.work", w.queue.path, failure, delay)
-	c.mu.Unlock()
-	if _, err := claim.Retry(ctx, fmt.Sprintf("%.1024v", failure), Delay(delay)); err != nil {
+	result, err := claim.retry(ctx, fmt.Sprintf("%.1024v", failure), argument("backoff", milliseconds(w.retryDelay)))
+	if w.report(failure, asDuration(result["delay"])); err != nil {
 		return failure
 	}
 	return nil
 }
 
-// recovering turns a panic of the application's code into an error.
+// abandon takes the claim from a running handler. Only the handler's own writes stay fenced, and
+// Close no longer waits for it.
+func (w *worker) abandon(claim *Claim) {
+	loss := newError("no_node", "the handler exceeded its time limit of %v: pass a larger Timeout to Work if it needs longer", w.timeout)
+	w.report(loss, 0)
+	c := claim.session.client
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if claim.held() {
+		claim.failure = []byte(loss.Error())
+		claim.end(loss)
+		args := Map{"path": claim.node, "token": claim.Token, "error": claim.failure, "backoff": milliseconds(w.retryDelay)}
+		claim.session.sendDetached("call", []any{"queue.retry", args}, nil)
+	}
+	claim.releaseFor(nil, claim.kind.release) // also in case the retry is rejected
+	for _, b := range claim.blocks {
+		delete(c.blocks, b)
+	}
+	c.changed.notify()
+}
+
+func (w *worker) report(failure error, delay time.Duration) {
+	w.loop.printFailure("queue.work", failure)
+	c := w.queue.client
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.logRetry(Logger.Warn, "queue.work", w.queue.path, failure, delay)
+}
+
+// panicError is a panic of the application's code.
+type panicError struct {
+	cause any
+	stack string
+}
+
+func (e *panicError) Error() string { return fmt.Sprintf("panic: %v", e.cause) }
+
+// recovering turns a panic into an error.
 func recovering(task func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+			err = &panicError{cause, string(debug.Stack())}
 		}
 	}()
 	return task()
-}
-
-func (w *worker) delayAfter(attempts int64) time.Duration {
-	delay := w.retryDelay
-	for ; attempts > 1 && delay > 0 && delay < itemDelayMax; attempts-- {
-		delay = clamp(2*delay, 0, itemDelayMax)
-	}
-	return delay
 }
 
 // keepLease extends the lease until ctx is done. If the extensions fail, the lease reports the loss.
@@ -165,7 +219,9 @@ func (c *Claim) keepLease(ctx context.Context) {
 	for sleep(ctx, c.kind.lease/3) {
 		if c.Held() {
 			_ = c.extend(c.ctx)
-		} else if Name(c.Err()) == "closed" { // the servers keep the claim while its handler runs
+		} else if Name(c.Err()) != "closed" { // after a close, the servers keep the claim while its handler runs
+			return
+		} else {
 			c.session.client.mu.Lock()
 			c.session.sendDetached("call", []any{"queue.extend", Map{"path": c.node, "token": c.Token}}, nil)
 			c.session.client.mu.Unlock()

@@ -153,9 +153,13 @@ export interface ItemOptions extends WriteOptions {
 export interface ClaimOptions extends AcquireOptions {
   /** Milliseconds after which the claim is lost, unless it is extended. */
   lease?: number | undefined
+  /** The item becomes a dead letter when so many deliveries have failed, unless its own limit is lower. */
+  maxAttempts?: number | undefined
 }
 
-export interface WorkOptions extends StopOptions {
+export interface WorkOptions extends StopOptions, Pick<ClaimOptions, 'maxAttempts'> {
+  /** Milliseconds after which a handler has failed, and loses its item and its slot. Default: 5 minutes. */
+  timeout?: number | undefined
   /** The number of items that are handled at once. Default: 1. */
   concurrency?: number | undefined
   /** The lease of each claim in milliseconds, which is extended while its handler runs. Default: none. */
@@ -338,8 +342,8 @@ export class Client extends EventEmitter {
   lead (path: string, value: string | undefined, options: AcquireOptions): Promise<Term | null>
   /**
    * Runs `work` during each term. After a loss, it waits for `work` to settle and campaigns again, in a new session
-   * if necessary. If `work` settles during its term, the loop resigns and settles in the same way. `options.signal`
-   * and `close` abort `term.signal` and end the loop.
+   * if necessary. If `work` settles during its term, the loop resigns. A result ends the loop. After an error, it
+   * reports that, pauses and campaigns again. `options.signal` and `close` abort `term.signal` and end the loop.
    */
   whileLeading<T> (
     path: string, value: string, work: (term: Term) => T | PromiseLike<T>, options?: StopOptions
@@ -513,6 +517,8 @@ export interface Claim extends Grant {
   extend (options?: Limits): Promise<void>
   /** Ends the claim as a failed attempt. Resolves to true if the item has become a dead letter, which keeps `error`. */
   retry (options?: Limits & { delay?: number, error?: string }): Promise<boolean>
+  /** Makes the item a dead letter that keeps `error`. */
+  giveUp (error: string, options?: Limits): Promise<void>
 }
 
 /** An item that has used up its attempts. */
@@ -528,8 +534,11 @@ export interface Queue {
   readonly path: string
   /** With `delay` or `maxAttempts`, resolves to the item's ID, for `remove` and `requeue`. Otherwise resolves to its name. */
   add (data: Data, options?: ItemOptions): Promise<string>
-  /** Adds an item with an ID. Resolves to false, and adds nothing, if an item with this ID is in the queue. */
-  addOnce (id: string, data: Data, options?: ItemOptions): Promise<boolean>
+  /**
+   * Adds an item with an ID. Resolves to false, and adds nothing, if an item with this ID is in the queue. With `again`,
+   * `data` replaces a waiting item's data, or runs after a running item.
+   */
+  addOnce (id: string, data: Data, options?: ItemOptions & { again?: boolean | undefined }): Promise<boolean>
   /** Resolves to all dead letters, sorted by ID. */
   deadLetters (options?: ReadOptions): Promise<DeadLetter[]>
   /** Queues a dead letter again. Resolves to false if there is none with this ID. */

@@ -370,14 +370,17 @@ static int client_release_expired(lua_State *L)
     return 0;
 }
 
-/* (client, event), for the events of the Lua half. */
+/* (client, event) -> whether the client has a log. For the events of the Lua half. */
 static int client_log(lua_State *L)
 {
     client_deliver_log(L, 1);
     lua_getiuservalue(L, 1, 1);
     lua_pushvalue(L, 2);
-    if (lua_isfunction(L, -2)) (void) lua_pcall(L, 1, 0, 0);
-    return 0;
+    const bool has_log = lua_isfunction(L, -2);
+
+    if (has_log) (void) lua_pcall(L, 1, 0, 0);
+    lua_pushboolean(L, has_log);
+    return 1;
 }
 
 static int client_describe(lua_State *L)

@@ -19,7 +19,7 @@ function shared.log(c, event)
     if event[name] and event[name] ~= "" then line[#line + 1] = name .. "=" .. event[name] end
   end
   event.level, event.message = "warning", table.concat(line, " ")
-  native.log(c.raw or c, event)
+  return native.log(c.raw or c, event)
 end
 
 -- The jitter comes from the clocks, so that the application's random numbers do not change.
@@ -39,16 +39,32 @@ function loop:activate()
   self.state, self.active_ms = "active", self.active_ms or native.clock_ms()
 end
 
+-- Without a log, a failure of the application's task goes to standard error. Its text may contain an
+-- item's data, which must not control a terminal.
+function loop:report(operation, cause, delay_ms, is_of_task)
+  local event <const> = { event = "retrying", operation = operation, path = self.path, cause = cause,
+                          delay_ms = delay_ms }
+  if shared.log(self.client, event) or not is_of_task then return end
+  local text <const> = ("tidelock: %s %s failed:\n"):format(operation, self.path) .. cause
+  local function escape(c) return c == "\n" and "\n    " or "?" end
+  io.stderr:write(text:gsub("\194[\128-\159]", "?"):gsub("%c", escape) .. "\n")
+end
+
+-- The interpreter turns SIGINT into the error "interrupted!".
+function shared.is_signal(why)
+  return native.is_ending() or type(why) == "table" and why.code == "interrupted" or
+         type(why) == "string" and why:find("interrupted!$") ~= nil
+end
+
 -- Pauses after a failure that may pass. Returns true, or nil and the error that ends the loop.
-function loop:retry(operation, err, scope)
-  if not CAN_RETRY[err.code] or scope and scope:error() or self.client:health().state == "closed" then
+function loop:retry(operation, err, scope, is_of_task)
+  if not (is_of_task or CAN_RETRY[err.code]) or scope and scope:error() or self.client:health().state == "closed" then
     return nil, err
   end
   if self.active_ms and native.clock_ms() - self.active_ms >= RECOVERED_MS then self.failures = 0 end
   self.state, self.error, self.failures, self.active_ms = "retrying", tostring(err), self.failures + 1, nil
   local pause_ms <const> = shared.backoff_ms(self.failures, PAUSE_MS_MAX)
-  shared.log(self.client, { event = "retrying", operation = operation, path = self.path, cause = self.error,
-                            delay_ms = pause_ms })
+  self:report(operation, self.error, pause_ms, is_of_task)
   return self.client:sleep(pause_ms, { scope = scope })
 end
 

@@ -11,8 +11,9 @@ local acquire <const>, grants <const>, guards <const> = shared.acquire, shared.g
 local queue <const>, claim <const> = {}, grant_class("queue.give_back", "returned")
 queue.__index, shared.queue = queue, queue
 local ADD <const> = accepts { priority = "integer", max = "integer", guard = "table", id = "string",
-                              delay_ms = "integer", max_attempts = "integer" }
-local CLAIM <const> = accepts { wait_ms = "integer", try = "boolean", lease_ms = "integer", guard = "table" }
+                              delay_ms = "integer", max_attempts = "integer", again = "boolean" }
+local CLAIM <const> = accepts { wait_ms = "integer", try = "boolean", lease_ms = "integer", guard = "table",
+                                max_attempts = "integer" }
 local FAILURE_BYTES_MAX <const> = 1024 -- the queue keeps no more
 local RETRY <const> = accepts { delay_ms = "integer", error = "string" }
 
@@ -29,6 +30,7 @@ end
 -- @param options.delay_ms  it is not delivered before
 -- @param options.max_attempts  after so many failed deliveries it becomes a dead letter
 -- @param options.id        while an item with this ID is in the queue, nothing is added
+-- @param options.again     with options.id: replace a waiting item's value, or run again after a running item
 -- @param options.guard     as in set
 -- @return the ID of an item with options.id, delay_ms or max_attempts, or the name of another item;
 --         and with options.id whether it was added. Or nil, err
@@ -37,7 +39,7 @@ function queue:add(value, options)
   local given <const> = check_options(options, ADD)
   local added <const>, err <const> = self.client:call("queue.add",
     { path = self.full, value = value, priority = given.priority, max = given.max, id = given.id,
-      delay = given.delay_ms, max_attempts = given.max_attempts },
+      delay = given.delay_ms, max_attempts = given.max_attempts, again = given.again },
     { scope = given.scope, guard = given.guard })
   if not added then return nil, err end
   if given.id then return added.id, added.added end
@@ -55,11 +57,13 @@ end
 --- Wait for an item, which is delivered again unless claim:done() is called.
 -- @param options.wait_ms, options.try  as in lock
 -- @param options.lease_ms  the claim ends this long after it was granted or extended
+-- @param options.max_attempts  after so many failed deliveries the item becomes a dead letter
 -- @return a claim {value, item, path, token} with the methods of a lock; release() and give_back()
 --         return the item to the queue. A tracked item has `id` and `attempts`. Or false, err
 function queue:claim(options)
   local given <const> = check_options(options, CLAIM)
-  return acquire(self.client, claim, "queue.claim", self.path, { lease = given.lease_ms }, given)
+  return acquire(self.client, claim, "queue.claim", self.path,
+                 { lease = given.lease_ms, max_attempts = given.max_attempts }, given)
 end
 
 function claim.late_args()
@@ -136,18 +140,13 @@ function claim:extend(options)
   return true
 end
 
---- End the claim as a failed attempt. The item goes behind the others, or becomes a dead letter.
--- @param options.delay_ms  it is not delivered again before
--- @param options.error     a text to keep with a dead letter
--- @return true, and whether it is a dead letter; or nil, err: code "no_node" when the claim has ended
-function claim:retry(options)
-  local given <const>, args <const> = check_options(options, RETRY), grant_of(self)
-  args.delay, args.error = given.delay_ms, given.error
+-- Returns the result of queue.retry, or nil, err.
+function shared.fail_claim(self, args, scope)
+  for name, value in pairs(grant_of(self)) do args[name] = value end
   local state <const> = grants.states[self]
   local was_releasing <const> = state.releasing
   state.releasing = true
-  local result <const>, err <const> = self.client:call("queue.retry", args,
-                                                             { scope = given.scope, guard = guards.RELEASE })
+  local result <const>, err <const> = self.client:call("queue.retry", args, { scope = scope, guard = guards.RELEASE })
   state.releasing = was_releasing
   if result and result.returned then grants.finish(self) end
   if result and not result.returned and not grants.is_ending(self) then
@@ -156,7 +155,30 @@ function claim:retry(options)
   guards.lift(self)
   if not result then return nil, err end
   if not result.returned then return claim_ended(self) end
+  return result
+end
+
+--- End the claim as a failed attempt. The item goes behind the others, or becomes a dead letter.
+-- @param options.delay_ms  it is not delivered again before
+-- @param options.error     a text to keep with a dead letter
+-- @return true, and whether it is a dead letter; or nil, err: code "no_node" when the claim has ended
+function claim:retry(options)
+  local given <const> = check_options(options, RETRY)
+  local result <const>, err <const> =
+    shared.fail_claim(self, { delay = given.delay_ms, error = given.error }, given.scope)
+  if not result then return nil, err end
   return true, result.dead
+end
+
+--- Make the item a dead letter.
+-- @param why  a text to keep with it
+-- @return true, or nil, err as for retry
+function claim:give_up(why, options)
+  check(why, "string", "why")
+  local result <const>, err <const> =
+    shared.fail_claim(self, { give_up = true, error = why }, check_options(options, PLAIN).scope)
+  if not result then return nil, err end
+  return true
 end
 
 --- All dead letters, sorted by ID.

@@ -389,8 +389,8 @@ end
 -- reopens an expired session.
 -- @param value  as in campaign
 -- @param task   function(term). It should return soon after term:held() turns false or the scope
---               ends. It returns false to stop the loop. An error is raised again after resigning,
---               unless the term had been lost
+--               ends. It returns false to stop the loop. After an error, the loop reports it,
+--               resigns, pauses and campaigns again
 -- @return true when the task has stopped the loop; or nil, err when the scope has ended or the
 --         error is permanent
 function election:while_leading(value, task, options)
@@ -411,10 +411,13 @@ function election:while_leading(value, task, options)
     else
       again, err = serve_term(loop, term, task, given.scope)
       if again == nil then
-        loop:finish()
-        error(err, 0)
-      end
-      if again and loop.short_terms then
+        -- After the loss of an enclosing grant, every task would fail.
+        if shared.is_signal(err) or not guards.check(c, true) or given.scope and given.scope:error() then
+          loop:finish()
+          error(err, 0)
+        end
+        again, err = loop:retry("election.run", err, given.scope, true)
+      elseif again and loop.short_terms then
         again, err = c:sleep(shared.backoff_ms(loop.short_terms, SHORT_TERM_MS), given)
       end
     end

@@ -3,6 +3,7 @@
 
 const { channel } = require('./node').diagnostics_channel
 const { nextTick } = require('./node').process
+const { inspect } = require('./node').util
 
 const events = channel('tidelock')
 
@@ -13,4 +14,11 @@ function publish (level, event, fields) {
   nextTick(() => events.publish({ level, event, message, ...fields }))
 }
 
-module.exports = { publish }
+/** Without a subscriber, a failure of the application's code goes to standard error. Its text must not control a terminal. */
+function printFailure (subject, error) {
+  if (events.hasSubscribers) return
+  const text = `tidelock: ${subject} failed:\n${inspect(error)}`.replace(/(?!\n)\p{Cc}/gu, encodeURIComponent)
+  console.error('%s', text.replaceAll('\n', '\n    '))
+}
+
+module.exports = { printFailure, publish }

@@ -2,6 +2,7 @@
 'use strict'
 
 const { TidelockError } = require('./errors')
+const { printFailure } = require('./log')
 const { after, now, onAbort } = require('./time')
 
 const [PAUSE_MS_MIN, PAUSE_MS_MAX] = [100, 5000]
@@ -48,6 +49,9 @@ class Loop {
     this.#core.log('warning', 'retrying', { operation, path: this.status.path, cause, delayMs: Math.round(pause) })
     return pause
   }
+
+  /** Makes sure that a failure of the application's task is seen, even if nothing subscribes to the log. */
+  print (operation, error) { printFailure(`${operation} ${this.status.path}`, error) }
 
   /** Reports a failure and pauses. */
   backOff (operation, error, signal) { return this.pause(this.failed(operation, error.message), signal) }

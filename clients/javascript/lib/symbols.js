@@ -7,6 +7,7 @@ const dispose = Symbol.dispose ?? /** @type {any} */ (Symbol.for('Symbol.dispose
 const asyncDispose = Symbol.asyncDispose ?? /** @type {any} */ (Symbol.for('Symbol.asyncDispose'))
 
 /** Keys of methods that only this package uses. */
+const abandon = Symbol('abandon')
 const exchange = Symbol('exchange')
 const getCore = Symbol('getCore')
 const guardedBy = Symbol('guardedBy')
@@ -15,11 +16,12 @@ const interrupt = Symbol('interrupt')
 const keepLeased = Symbol('keepLeased')
 const limitHold = Symbol('limitHold')
 const reference = Symbol('reference')
+const retryWith = Symbol('retryWith')
 const runBlock = Symbol('runBlock')
 const setDeadline = Symbol('setDeadline')
 const surrender = Symbol('surrender')
 
 module.exports = {
-  asyncDispose, dispose, exchange, getCore, guardedBy, holding, interrupt, keepLeased, limitHold, reference, runBlock,
-  setDeadline, surrender
+  abandon, asyncDispose, dispose, exchange, getCore, guardedBy, holding, interrupt, keepLeased, limitHold, reference, retryWith,
+  runBlock, setDeadline, surrender
 }

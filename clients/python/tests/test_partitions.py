@@ -53,7 +53,7 @@ async def test_a_cancelled_task_writes_and_a_stray_cancellation_restarts_it(clie
 async def test_a_task_of_the_wrong_kind_ends_the_loop(client, server, other, path):
     with pytest.raises(tidelock.BadArgument, match="async function"):
         await client.run_partitions(path, 2, lambda _: None)
-    with pytest.raises(tidelock.BadArgument, match="plain function"):
+    with pytest.raises(tidelock.BadArgument, match="AsyncClient"):
         await asyncio.get_running_loop().run_in_executor(
             None, other.run_partitions, path + "-blocking", 2, lambda _: asyncio.sleep(0))
     assert not client.status().loops and not other.status().loops

@@ -1,6 +1,9 @@
 """What tests/clients/rules/workers.py leaves out."""
 import asyncio
+import concurrent.futures
 import contextlib
+import gc
+import weakref
 
 import pytest
 from test_asyncio import in_loop
@@ -50,8 +53,9 @@ def test_a_handler_of_the_wrong_kind_loses_no_item(server, client, path):
             await async_client.queue(path).work(lambda job: None)
 
     client.queue(path).add("item", max_attempts=1)
-    with pytest.raises(tidelock.BadArgument):
-        client.queue(path).work(lambda job: asyncio.sleep(0))
+    for wrong in (lambda job: asyncio.sleep(0), lambda job: concurrent.futures.Future()):
+        with pytest.raises(tidelock.BadArgument):
+            client.queue(path).work(wrong)
     with pytest.raises(tidelock.BadArgument):
         asyncio.run(main())
     assert client.queue(path).claim(20).attempts == 1
@@ -108,3 +112,43 @@ def test_a_claim_whose_task_never_started_uses_no_attempt(server, other, path):
     with server.client() as client:
         client.queue(path).claim()
     assert other.queue(path).claim(20).attempts == 1
+
+
+def test_ctrl_c_in_a_claims_block_uses_no_attempt(client, path):
+    client.queue(path).add("item", max_attempts=1)
+    with pytest.raises(KeyboardInterrupt), client.queue(path).claim():
+        raise KeyboardInterrupt
+    assert client.queue(path).claim(20).attempts == 1
+
+
+@in_loop
+async def test_a_stray_cancellation_is_a_failed_item(client, server, path):
+    async def handle(job):
+        if job.data == b"self":
+            asyncio.current_task().cancel()
+        elif job.data == b"future":
+            raise asyncio.CancelledError
+        else:
+            worker.cancel()
+
+    for data in ("future", "self", "last"):
+        await client.queue(path).add(data, max_attempts=1)
+    worker = asyncio.ensure_future(client.queue(path).work(handle))
+    await asyncio.wait([worker])
+    letter, = await client.queue(path).dead_letters()
+    assert worker.cancelled() and letter.data == b"future" and "CancelledError" in letter.error
+
+
+def test_a_lease_keeps_no_finished_item(client, path):
+    def handle(job):
+        holds.append(weakref.ref(job._hold))
+        if len(holds) == 3:
+            gc.collect()
+            kept.append(holds[0]())
+            client.close()
+
+    holds, kept = [], []
+    for _ in range(3):
+        client.queue(path).add("item")
+    client.queue(path).work(handle, lease=3600)
+    assert kept == [None]

@@ -5,12 +5,12 @@ import contextlib
 from typing import Iterator, Optional
 
 from . import _operations as ops
-from ._base import BaseGrant, Driver
+from ._base import BaseGrant, Driver, describe_failure
 from ._core.grants import Block, Hold
 from ._core.loops import Loop, backoff
 from ._core.request import Pause
 from ._core.timers import clock
-from ._guards import Fence
+from ._guards import Fence, enclosing
 from ._operations import Operation
 from .errors import Error
 
@@ -57,3 +57,10 @@ class Candidate:
         is_brief = not hold.error and clock() - began < BRIEF_TERM_S
         self.brief_terms = self.brief_terms + 1 if is_brief else 0
         self.next_at = clock() + backoff(self.brief_terms, BRIEF_TERM_S) if is_brief else 0
+
+    def task_failed(self, term: BaseGrant, error: BaseException) -> None:
+        """Reports the failure and delays the next campaign, unless the term was lost first."""
+        if not term.error:
+            enclosing(term.client, True)  # after the loss of such a grant, every task would fail
+            cause = ops.as_text(describe_failure(error))
+            self.next_at = clock() + self.loop.failed("election.run", cause, error=error)

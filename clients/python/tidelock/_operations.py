@@ -401,10 +401,12 @@ def config_rollback(path: str, version: int, guard: Guards,
 
 
 def item_args(path: str, data: Data, priority: Optional[int], max_size: Optional[int],
-              delay: Optional[float], max_attempts: Optional[int]) -> Dict[str, Any]:
+              delay: Optional[float], max_attempts: Optional[int],
+              again: bool = False) -> Dict[str, Any]:
     _check_data(data)
     return _given(path=path, value=data, priority=priority, max=max_size,
-                  delay=_milliseconds("delay", delay), max_attempts=max_attempts)
+                  delay=_milliseconds("delay", delay), max_attempts=max_attempts,
+                  again=again or None)
 
 
 def queue_add(args: Dict[str, Any], guard: Guards, timeout: Optional[float]) -> Operation[str]:
@@ -420,8 +422,9 @@ def queue_by_id(function: str, outcome: str, args: Dict[str, Any], item_id: str,
     return bool((yield from _update(function, {**args, "id": item_id}, guard, timeout))[outcome])
 
 
-def claim_args(path: str, lease: Optional[float]) -> Dict[str, Any]:
-    return _given(path=path, lease=_milliseconds("lease", lease))
+def claim_args(path: str, lease: Optional[float],
+               max_attempts: Optional[int] = None) -> Dict[str, Any]:
+    return _given(path=path, lease=_milliseconds("lease", lease), max_attempts=max_attempts)
 
 
 def claim_extend(hold: Hold, timeout: Optional[float]) -> Operation[None]:
@@ -434,10 +437,10 @@ def claim_extend(hold: Hold, timeout: Optional[float]) -> Operation[None]:
         hold.deadline = max(hold.deadline, sent + hold.lease)
 
 
-def claim_retry(hold: Hold, delay: float, error: Union[str, bytes, None],
-                timeout: Optional[float]) -> Operation[bool]:
+def claim_retry(hold: Hold, delay: Optional[float], error: Union[str, bytes, None],
+                timeout: Optional[float], **how: Any) -> Operation[Dict[str, Any]]:
     args = _given(path=hold.path, token=hold.token, delay=_milliseconds("delay", delay),
-                  error=error)
+                  error=error, **how)
     request = write_request("call", ("queue.retry", args), {}, NO_GUARDS, timeout)
     request.may_wait, request.replaces = False, hold
     if not is_held(hold):
@@ -449,7 +452,7 @@ def claim_retry(hold: Hold, delay: float, error: Union[str, bytes, None],
         raise lock_lost(hold, hold.deleted())
     hold.ended_with = "queue.give_back"
     lift(hold)
-    return bool(result["dead"])
+    return dict(result)
 
 
 def dead_letters(path: str, until: Optional[float]) -> Operation[List[DeadLetter]]:

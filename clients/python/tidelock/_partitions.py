@@ -8,7 +8,6 @@
 from __future__ import annotations
 
 import contextvars
-import inspect
 import threading
 from typing import TYPE_CHECKING, Any, Callable, Generic, List, Optional, Set, Type, TypeVar
 
@@ -22,7 +21,7 @@ from ._core.timers import clock
 from ._operations import Operation
 from .cancel import CancelScope, active_scopes
 from .errors import Cancelled, Error, Refused, make_error
-from .grants import Partition, require_plain
+from .grants import Partition, require_plain, runs_later, unfinished
 
 if TYPE_CHECKING:
     from .client import Client
@@ -64,12 +63,17 @@ class _Slot:
         return None
 
     def task_ended(self, error: Optional[BaseException]) -> None:
-        if not self.is_stopped and not self.owner.engine.closing:
-            self.pause("partitions.run", ops.as_text(describe_failure(error)) if error
-                       else f"the task of partition {self.number} has returned")
+        is_wanted = not self.is_stopped and not self.owner.engine.closing
+        is_interrupted = not is_wanted or self.hold and self.hold.loss()
+        cause = ops.as_text(describe_failure(error)) if error \
+            else f"the task of partition {self.number} has returned"
+        if is_interrupted and (isinstance(error, Error) or not isinstance(error, Exception)):
+            error = None  # only a consequence of the stop or the loss
+        if is_wanted or error:
+            self.pause("partitions.run", cause, error)
 
-    def pause(self, operation: str, cause: str) -> None:
-        self.next_at = clock() + self.backoff.failed(operation, cause)
+    def pause(self, operation: str, cause: str, error: Optional[BaseException] = None) -> None:
+        self.next_at = clock() + self.backoff.failed(operation, cause, error=error)
 
     def start(self) -> None:
         raise NotImplementedError
@@ -202,9 +206,8 @@ class _ThreadSlot(_Slot):
             self.task_ended(error)
         else:
             self.task_ended(None)
-        if inspect.iscoroutine(result):  # such as from a lambda
-            result.close()
-            require_plain(result, "the task")
+        if runs_later(result):
+            raise unfinished("the task", result)
 
 
 class ThreadPartitions(_Partitions[_ThreadSlot]):

@@ -4,6 +4,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
+import sys
 from typing import (Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Dict,
                     Iterable, List, Optional, TypeVar)
 
@@ -24,7 +25,7 @@ from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncPartitio
 from .async_mutexes import AsyncMutex
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
-from .errors import LockLost, make_error
+from .errors import make_error
 from .mirrors import AsyncMirror
 from .telemetry import TelemetryHook
 from .values import Data, Leader, Node, State
@@ -310,23 +311,34 @@ class AsyncClient(BaseClient):
 
     async def while_leading(self, path: str, value: Optional[str],
                             task: Callable[[AsyncTerm], Awaitable[object]]) -> None:
-        """Awaits `task` for each of `terms`. The loss of a term cancels the task."""
+        """Awaits `task` for each term, as in `terms`. The loss of a term cancels the task.
+
+        If it raises an exception, the loop reports that, resigns, pauses and campaigns again.
+        """
         wrong_task = "the task must be an async function: use Client for a blocking function"
         if not callable(task):
             raise make_error("bad_params", wrong_task)
-        async with contextlib.AsyncExitStack() as loop:
-            terms = self.terms(path, value)
-            loop.push_async_callback(terms.aclose)
-            async for term in terms:
-                async with contextlib.AsyncExitStack() as block:
-                    try:
-                        await block.enter_async_context(term)
-                    except LockLost:
-                        continue
-                    work = task(term)
-                    if not inspect.isawaitable(work):
-                        raise make_error("bad_params", wrong_task)
-                    await work
+        driver, caller, is_wrong = self._current(), asyncio.current_task(), False
+        candidate = Candidate(driver, self._full(path), value)
+        try:
+            while not is_wrong and (hold := await driver.run(candidate.campaign())):
+                term = AsyncLoopTerm(self, hold)
+                try:
+                    with candidate.serving(term, caller):
+                        async with term:
+                            work = task(term)
+                            if not (is_wrong := not inspect.isawaitable(work)):
+                                await work
+                except (Exception, asyncio.CancelledError) as error:
+                    # Before Python 3.11, any CancelledError may be the caller's own.
+                    if getattr(caller, "cancelling", int)() or sys.version_info < (3, 11) \
+                            and not isinstance(error, Exception):
+                        raise
+                    candidate.task_failed(term, error)
+        finally:
+            candidate.loop.end()
+        if is_wrong:
+            raise make_error("bad_params", wrong_task)
 
     async def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
         """Returns the current leader, or None if there is none."""

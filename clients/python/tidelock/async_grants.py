@@ -321,14 +321,19 @@ class AsyncClaim(AsyncGrant, BaseClaim):
         """Restarts the lease. Raises `LockLost` if the claim has ended."""
         await self._driver.run(ops.claim_extend(self._hold, timeout))
 
-    async def retry(self, delay: float = 0, error: Optional[str] = None, *,
+    async def retry(self, delay: Optional[float] = None, error: Optional[str] = None, *,
                     timeout: Optional[float] = None) -> bool:
-        """Ends the claim as a failed attempt. The item is queued again after `delay` seconds.
+        """Ends the claim as a failed attempt. The item keeps `error`, and is queued again.
 
-        Returns True if it has become a dead letter instead, which keeps `error`. Raises `LockLost`
-        if the claim has ended.
+        `delay` seconds replace the queue's backoff. Returns True if the item has become a dead
+        letter instead. Raises `LockLost` if the claim has ended.
         """
-        return await self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
+        result = await self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
+        return bool(result["dead"])
+
+    async def give_up(self, error: str, *, timeout: Optional[float] = None) -> None:
+        """Makes the item a dead letter that keeps `error`. Raises `LockLost` like `retry`."""
+        await self._driver.run(ops.claim_retry(self._hold, None, error, timeout, give_up=True))
 
     async def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
         self._note_failure(error)

@@ -8,6 +8,7 @@ from ._async_workers import TaskWorker
 from ._base import BaseRecipe
 from ._followers import ConfigSource, MemberSource
 from ._guards import IMPLICIT, Guard
+from ._workers import TIMEOUT_S
 from .async_grants import Acquisition, AsyncClaim, AsyncMembership, acquisition, must_be_awaited
 from .async_watches import AsyncFollower
 from .registrations import AsyncRegistration
@@ -72,9 +73,13 @@ class AsyncQueue(_Recipe):
     async def add_once(self, id: str, data: Union[str, bytes], *,
                        priority: Optional[int] = None, max_size: Optional[int] = None,
                        delay: Optional[float] = None, max_attempts: Optional[int] = None,
-                       guard: Guard = IMPLICIT, timeout: Optional[float] = None) -> bool:
-        """Like `add`, but adds nothing and returns False if this ID is already in the queue."""
-        args = ops.item_args(self._full_path, data, priority, max_size, delay, max_attempts)
+                       again: bool = False, guard: Guard = IMPLICIT,
+                       timeout: Optional[float] = None) -> bool:
+        """Like `add`, but adds nothing and returns False if this ID is already in the queue.
+
+        With `again`, `data` replaces a waiting item's data, or runs after a running item.
+        """
+        args = ops.item_args(self._full_path, data, priority, max_size, delay, max_attempts, again)
         return await self.client._run(
             ops.queue_by_id("queue.add", "added", args, id, self._guard(guard), timeout))
 
@@ -123,14 +128,16 @@ class AsyncQueue(_Recipe):
         return AsyncClaim(self.client, await self.client._run(claim))._take()
 
     async def work(self, handler: Callable[[AsyncClaim], Awaitable[object]], concurrency: int = 1,
-                   *, lease: Optional[float] = None, retry_delay: float = 1) -> None:
-        """Like `Queue.work`, with `concurrency` tasks.
+                   *, lease: Optional[float] = None, retry_delay: float = 1,
+                   timeout: Optional[float] = TIMEOUT_S,
+                   max_attempts: Optional[int] = None) -> None:
+        """Like `Queue.work`, with `concurrency` tasks. The `timeout` cancels a handler.
 
         A cancellation ends the loop once the running handlers have finished. A second one cancels
         them, and their items are given back unused.
         """
         await TaskWorker(self.client, self._full_path, handler, concurrency, lease,
-                         retry_delay).run()
+                         retry_delay, timeout, max_attempts).run()
 
     async def size(self, *, timeout: Optional[float] = None) -> int:
         """Returns the number of items that await delivery."""

@@ -1,8 +1,6 @@
 """The blocking client."""
 from __future__ import annotations
 
-import contextlib
-import inspect
 import math
 import os
 import threading
@@ -21,9 +19,10 @@ from ._leadership import Candidate
 from ._operations import Operation
 from ._partitions import ThreadPartitions
 from ._thread_driver import ThreadDriver
-from .cancel import wait_slices
-from .errors import LockLost, make_error
-from .grants import Grant, LoopTerm, Partition, ReadLock, Term, WriteLock, require_plain
+from .cancel import active_scopes, wait_slices
+from .errors import make_error
+from .grants import (Grant, LoopTerm, Partition, ReadLock, Term, WriteLock, require_plain,
+                     runs_later, unfinished)
 from .mirrors import Mirror
 from .mutexes import Mutex
 from .recipes import Config, Counter, Queue, Registry
@@ -320,19 +319,27 @@ class Client(BaseClient):
 
     def while_leading(self, path: str, value: Optional[str],
                       task: Callable[[Term], object]) -> None:
-        """Calls `task` for each of `terms`. The task must return once ``term.lost`` is set."""
+        """Calls `task` for each term, as in `terms`. It must return once ``term.lost`` is set.
+
+        If it raises an exception, the loop reports that, resigns, pauses and campaigns again.
+        """
         require_plain(task, "the task")
-        with contextlib.closing(self.terms(path, value)) as terms:
-            for term in terms:
-                with contextlib.ExitStack() as block:
-                    try:
-                        block.enter_context(term)
-                    except LockLost:
-                        continue
-                    result = task(term)
-                    if inspect.iscoroutine(result):  # such as from a lambda
-                        result.close()
-                        require_plain(result, "the task")
+        driver, result = self._current(), None
+        candidate = Candidate(driver, self._full(path), value)
+        try:
+            while hold := driver.run(candidate.campaign()):
+                term = LoopTerm(self, hold)
+                try:
+                    with candidate.serving(term, threading.get_ident()), term:
+                        result = task(term)
+                except Exception as error:
+                    if driver.forked or any(scope.cancelled for scope in active_scopes.get()):
+                        raise
+                    candidate.task_failed(term, error)
+                if runs_later(result):
+                    raise unfinished("the task", result)
+        finally:
+            candidate.loop.end()
 
     def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
         """Returns the current leader, or None if there is none."""

@@ -1,6 +1,7 @@
 """Grants of the blocking client: locks, terms, partitions, claims and memberships."""
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -36,6 +37,21 @@ def require_plain(function: object, what: str) -> None:
     if not callable(function) or inspect.iscoroutinefunction(function):
         raise make_error("bad_params", f"{what} must be a plain function: use AsyncClient for an "
                                        "async function")
+
+
+def runs_later(result: object) -> bool:
+    """Whether a function has only prepared or started its work. A coroutine is discarded."""
+    if inspect.iscoroutine(result):
+        result.close()
+    return inspect.isawaitable(result) or inspect.isgenerator(result) \
+        or inspect.isasyncgen(result) \
+        or isinstance(result, (concurrent.futures.Future, map, filter))
+
+
+def unfinished(what: str, result: object) -> Error:
+    return make_error("bad_params", (
+        f"{what} returned a {type(result).__name__} before its work was done: wait for the result "
+        "in it, or use AsyncClient for an async function"))
 
 
 class Grant(BaseGrant):
@@ -269,17 +285,24 @@ class Claim(Grant, BaseClaim):
         """Restarts the lease. Raises `LockLost` if the claim has ended."""
         self._driver.run(ops.claim_extend(self._hold, timeout))
 
-    def retry(self, delay: float = 0, error: Optional[str] = None, *,
+    def retry(self, delay: Optional[float] = None, error: Optional[str] = None, *,
               timeout: Optional[float] = None) -> bool:
-        """Ends the claim as a failed attempt. The item is queued again after `delay` seconds.
+        """Ends the claim as a failed attempt. The item keeps `error`, and is queued again.
 
-        Returns True if it has become a dead letter instead, which keeps `error`. Raises `LockLost`
-        if the claim has ended.
+        `delay` seconds replace the queue's backoff. Returns True if the item has become a dead
+        letter instead. Raises `LockLost` if the claim has ended.
         """
-        return self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
+        result = self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
+        return bool(result["dead"])
+
+    def give_up(self, error: str, *, timeout: Optional[float] = None) -> None:
+        """Makes the item a dead letter that keeps `error`. Raises `LockLost` like `retry`."""
+        self._driver.run(ops.claim_retry(self._hold, None, error, timeout, give_up=True))
 
     def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
         self._note_failure(error)
+        if isinstance(error, KeyboardInterrupt):  # a shutdown is not the item's fault
+            self._release_soon(unused=True)
         if error or not self._needs_done():
             return super()._finish(error)
         self.done()

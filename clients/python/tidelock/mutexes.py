@@ -1,7 +1,6 @@
 """Reusable locks, with the methods of `threading.Lock` and of kazoo's and redis-py's locks."""
 from __future__ import annotations
 
-import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -13,7 +12,7 @@ from . import _operations as ops
 from ._core.grants import Block
 from ._guards import Fence, Guard, is_inside
 from .errors import Error, Timeout, make_error
-from .grants import Grant, is_generator_function, require_plain
+from .grants import Grant, is_generator_function, require_plain, runs_later
 
 if TYPE_CHECKING:
     from .async_grants import AsyncGrant
@@ -35,10 +34,7 @@ def _only_tries(blocking: Optional[bool]) -> bool:
 
 def _finished(function: Callable[..., object], result: object) -> object:
     """Only the result shows whether another decorator has run the body or deferred it."""
-    if inspect.iscoroutine(result):
-        result.close()
-    if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result) \
-            or isinstance(result, (concurrent.futures.Future, map, filter)) \
+    if runs_later(result) \
             or isinstance(result, _CONTEXTS) and is_generator_function(inspect.unwrap(function)):
         raise _runs_later(getattr(function, "__name__", "the function"))
     return result

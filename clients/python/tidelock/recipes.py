@@ -7,7 +7,7 @@ from . import _operations as ops
 from ._base import BaseRecipe
 from ._followers import ConfigSource, MemberSource
 from ._guards import IMPLICIT, Guard
-from ._workers import ThreadWorker
+from ._workers import TIMEOUT_S, ThreadWorker
 from .grants import Claim, Membership
 from .registrations import Registration
 from .values import DeadLetter, Member, MemberState, Version
@@ -72,9 +72,13 @@ class Queue(_Recipe):
     def add_once(self, id: str, data: Union[str, bytes], *,
                  priority: Optional[int] = None, max_size: Optional[int] = None,
                  delay: Optional[float] = None, max_attempts: Optional[int] = None,
-                 guard: Guard = IMPLICIT, timeout: Optional[float] = None) -> bool:
-        """Like `add`, but adds nothing and returns False if this ID is already in the queue."""
-        args = ops.item_args(self._full_path, data, priority, max_size, delay, max_attempts)
+                 again: bool = False, guard: Guard = IMPLICIT,
+                 timeout: Optional[float] = None) -> bool:
+        """Like `add`, but adds nothing and returns False if this ID is already in the queue.
+
+        With `again`, `data` replaces a waiting item's data, or runs after a running item.
+        """
+        args = ops.item_args(self._full_path, data, priority, max_size, delay, max_attempts, again)
         return self.client._run(
             ops.queue_by_id("queue.add", "added", args, id, self._guard(guard), timeout))
 
@@ -123,15 +127,19 @@ class Queue(_Recipe):
         return Claim(self.client, self.client._run(claim))._take()
 
     def work(self, handler: Callable[[Claim], object], concurrency: int = 1, *,
-             lease: Optional[float] = None, retry_delay: float = 1) -> None:
+             lease: Optional[float] = None, retry_delay: float = 1,
+             timeout: Optional[float] = TIMEOUT_S,
+             max_attempts: Optional[int] = None) -> None:
         """Calls `handler` for each item, on `concurrency` threads, until the client is closed.
 
         An item is removed when its handler returns. After an exception, it is delivered again in
         `retry_delay` seconds, which double with each attempt, up to five minutes. A `lease` is
-        extended while the handler runs. A `CancelScope` or a KeyboardInterrupt ends the loop once
-        the running handlers have finished.
+        extended while the handler runs. A handler that exceeds `timeout` seconds has failed, and a
+        new thread takes its place. After `max_attempts` failures, an item is a dead letter. A
+        `CancelScope` or a KeyboardInterrupt ends the loop once the running handlers have finished.
         """
-        ThreadWorker(self.client, self._full_path, handler, concurrency, lease, retry_delay).run()
+        ThreadWorker(self.client, self._full_path, handler, concurrency, lease, retry_delay,
+                     timeout, max_attempts).run()
 
     def size(self, *, timeout: Optional[float] = None) -> int:
         """Returns the number of items that await delivery."""

@@ -214,6 +214,12 @@ public final class Driver {
         if (given.get("retry_delay_ms") != null) {
             options.retryDelay(ms(given.get("retry_delay_ms")));
         }
+        if (given.get("max_attempts") != null) {
+            options.maxAttempts(((Long) given.get("max_attempts")).intValue());
+        }
+        if (given.get("timeout_ms") != null) {
+            options.timeout(ms(given.get("timeout_ms")));
+        }
         try (var worker = c.queue(path).work(options, claim -> body(c,
                 Long.valueOf(new String(claim.data(), StandardCharsets.US_ASCII)), claim)).onError(failure -> { })) {
             worker.await();
@@ -321,7 +327,8 @@ public final class Driver {
             case "next" -> streams.get(path).source().next(ms(second));
             case "item" -> List.of(claim(path).id().orElseThrow(), claim(path).attempts());
             case "retry" -> claim(path).retry(ms(second), (String) third);
-            case "queue_add_once" -> c.queue(path).delay(ms(map(args.get(3)).get("delay_ms")))
+            case "queue_add_once" -> (map(args.get(3)).containsKey("again") ? c.queue(path).again() : c.queue(path))
+                    .delay(ms(map(args.get(3)).get("delay_ms")))
                     .maxAttempts(((Long) map(args.get(3)).get("max_attempts")).intValue())
                     .addOnce((String) second, third);
             case "queue_dead" -> c.queue(path).deadLetters().stream()
@@ -356,6 +363,7 @@ public final class Driver {
             case "watch" -> watch(c, path, (Boolean) second);
             case "follow" -> follow(c, path);
             case "give_back_unused" -> claim(path).releaseUnused();
+            case "give_up" -> claim(path).giveUp((String) second);
             case "follow_members" -> followMembers(c, path);
             case "register" -> streams.put(path, new Stream(null,
                     c.registry(path).register((String) map(second).get("id"), (String) map(second).get("data"))));

@@ -156,8 +156,9 @@ const commands = {
       await body.run(term)
     }, { signal })
   },
-  work: ({ signal }, path, { concurrency, lease_ms: lease, retry_delay_ms: retryDelay }) =>
-    client.queue(path).work(claim => new Body(Number(claim.data)).run(claim), { concurrency, lease, retryDelay, signal }),
+  work: ({ signal }, path, { concurrency, lease_ms: lease, retry_delay_ms: retryDelay, timeout_ms: timeout, max_attempts: maxAttempts }) =>
+    client.queue(path).work(claim => new Body(Number(claim.data)).run(claim),
+      { concurrency, lease, retryDelay, timeout, maxAttempts, signal }),
   partitions: ({ signal }, path, { count }) => client.runPartitions(path, count, partition => {
     grants.set(`partition-${partition.number}`, partition)
     return new Body(partition.number).run(partition)
@@ -208,6 +209,7 @@ const commands = {
   item: (_, key) => [grants.get(key).id, grants.get(key).attempts],
   extend: (_, key) => grants.get(key).extend(),
   retry: (_, key, delay, error) => grants.get(key).retry({ delay, error }),
+  give_up: (_, key, error) => grants.get(key).giveUp(error),
   heartbeat: (_, key) => grants.get(key).heartbeat(),
   held: (_, key) => grants.get(key).held,
   async lost (_, key, wait) {
@@ -220,7 +222,7 @@ const commands = {
     await client.queue(path).add(data, { ...limits, priority: given(priority) })
   },
   queue_add_once: (limits, path, id, data, o) =>
-    client.queue(path).addOnce(id, data, { ...limits, delay: o.delay_ms, maxAttempts: o.max_attempts }),
+    client.queue(path).addOnce(id, data, { ...limits, delay: o.delay_ms, maxAttempts: o.max_attempts, again: o.again }),
   queue_dead: async (limits, path) =>
     (await client.queue(path).deadLetters(limits)).map(d => [d.id, d.data, d.attempts, d.error]),
   queue_requeue: (limits, path, id) => client.queue(path).requeue(id, limits),

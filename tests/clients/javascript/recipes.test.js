@@ -154,7 +154,8 @@ test('a stopped leader keeps its term until its work has returned', async () => 
     return 'finished'
   }, { signal: stop.signal })
   assert.deepEqual([result, await other.election('/stopping').leader()], ['finished', null])
-  await assert.rejects(client.whileLeading('/stopping', 'a', () => JSON.parse('{')), SyntaxError)
+  const texts = ['{', '7']
+  assert.equal(await client.whileLeading('/stopping', 'a', () => JSON.parse(texts.shift())), 7)
   await assert.rejects(client.whileLeading('no-slash', 'a', () => {}), { code: 'bad_path' })
 })
 

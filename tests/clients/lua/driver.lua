@@ -81,7 +81,7 @@ function commands.connect(_, where)
   connection = { servers = where.servers, cluster = where.cluster, session = where.session_ms,
                  timeout_ms = where.timeout_ms, reopen_session = where.reopen, prefix = where.prefix,
                  ignore_distance = where.ignore_distance,
-                 log = where.log and function(event) emit_event("log", event.event, event) end or nil,
+                 log = function(event) return where.log and emit_event("log", event.event, event) end,
                  access = not is_ca and where.access or "", tls = is_ca and where.access or "" }
   c = must(tidelock.open(connection))
   local events <const> = {}
@@ -282,6 +282,10 @@ function commands.retry(scope, key, delay_ms, why)
   local done <const>, dead <const> = grants[key]:retry { scope = scope, delay_ms = delay_ms, error = why }
   if not done then error(dead, 0) end
   return dead
+end
+
+function commands.give_up(scope, key, why)
+  must(grants[key]:give_up(why, { scope = scope }))
 end
 
 function commands.heartbeat(scope, key)

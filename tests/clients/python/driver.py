@@ -250,7 +250,9 @@ class Commands:
 
         await invoke(client.queue(path).work, handle, options["concurrency"],
                      lease=seconds(options.get("lease_ms")),
-                     retry_delay=seconds(options.get("retry_delay_ms", 1000)))
+                     retry_delay=seconds(options.get("retry_delay_ms", 1000)),
+                     timeout=seconds(options.get("timeout_ms")),
+                     max_attempts=options.get("max_attempts"))
 
     async def partitions(self, path, options):
         client, bodies, grants = self.client, self.bodies, self.grants
@@ -410,6 +412,9 @@ class Commands:
     async def retry(self, key, delay_ms, error):
         return await invoke(self.grants[key].retry, seconds(delay_ms), error)
 
+    async def give_up(self, key, error):
+        await invoke(self.grants[key].give_up, error)
+
     async def heartbeat(self, key):
         await invoke(self.grants[key].heartbeat)
 
@@ -431,7 +436,7 @@ class Commands:
     async def queue_add_once(self, path, name, data, options):
         return await invoke(self.client.queue(path).add_once, name, data,
                             delay=seconds(options["delay_ms"]),
-                            max_attempts=options["max_attempts"])
+                            max_attempts=options["max_attempts"], again=options.get("again"))
 
     async def queue_dead(self, path):
         return await invoke(self.client.queue(path).dead_letters)

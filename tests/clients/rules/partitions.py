@@ -117,6 +117,7 @@ def a_reassigned_partition_is_no_failure(s: Context) -> None:
     release(s, first)
     waiting, = wait_for(lambda: [r for r in s.requests("call")
                                  if r.args[0] == "partitions.acquire"], "the loop acquires")
+    assigned(s, results(s, "partitions.join")[0])  # stores the assignment without the first worker
     stored = s.other.insist("get", s.at("group/assignment"))["data"]
     s.other.write("set", s.at("group/assignment"), stored[:8] + bytes(8))  # no call waits for this
     release(s, grant)
@@ -207,11 +208,27 @@ def closing_keeps_a_partition_until_its_task_has_returned(s: Context) -> None:
 
 
 @rule
-def a_partitions_loop_ends_with_a_permanent_error(s: Context) -> None:
-    """Such as that of an invalid path, or of a count that differs from the other workers'."""
-    s.call("partitions.join", "group", count=2)
+def a_worker_with_a_new_count_waits_for_the_old_workers(s: Context) -> None:
+    """`partitions.join` waits, and a stop withdraws it."""
+    old = s.call("partitions.join", "group", count=2)
     s.connect()
-    s.driver.fails("refused", "partitions", s.at("group"), {"count": 3})
+    loop = s.driver.begin("partitions", s.at("group"), {"count": 3})
+    s.wait_for_waiters("partitions", "group", 1)
+    stop(s, loop)
+    s.wait_for_waiters("partitions", "group", 0)
+    loop = s.driver.begin("partitions", s.at("group"), {"count": 3})
+    s.wait_for_waiters("partitions", "group", 1)
+    release(s, old)
+    for number in range(3):
+        s.expect_event("entered", number)
+    stop(s, loop, 0, 1, 2)
+
+
+@rule
+def a_partitions_loop_ends_with_a_permanent_error(s: Context) -> None:
+    """Such as that of an invalid path or count."""
+    s.connect()
+    s.driver.fails("refused", "partitions", s.at("group"), {"count": 5000})
     error = s.driver.error(s.driver.begin("partitions", "relative", {"count": 2}))
     assert error.name in ("bad_path", "refused"), str(error)
     same(s.driver.do("status")["loops"], [], "the loops")

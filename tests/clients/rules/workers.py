@@ -49,16 +49,57 @@ def a_worker_runs_guarded_handlers_and_finishes_their_items(s: Context) -> None:
 
 @rule
 def a_worker_retries_a_failed_item_with_backoff(s: Context) -> None:
-    """The delay doubles with each attempt. The dead letter keeps the handler's error."""
-    s.connect()
-    loop = work(s, 1, retry_delay_ms=20)
-    for attempt in (1, 2, 3):
+    """Pass the first delay as `backoff`, and the worker's `max_attempts` to `queue.claim`. The dead
+    letter keeps the handler's error."""
+    s.connect(log=True)
+    loop = work(s, 1, retry_delay_ms=20, max_attempts=2)
+    for attempt in (1, 2):
         s.expect_event("entered", 1, count=attempt)
         s.driver.do("tell", 1, "throw")
     letter, = wait_for(lambda: s.query("queue.dead", "queue")["items"], "there is a dead letter")
     assert letter.get("error"), "the dead letter has no error"
-    same([args["delay"] for args in calls(s, "queue.retry")], [20, 40, 80], "the delays")
+    same([args["backoff"] for args in calls(s, "queue.retry")], [20, 20], "the first delays")
+    same(s.expect_event("log", "retrying")[2]["delay_ms"], 20, "the logged delay")
     stop(s, loop)
+
+
+@rule
+def a_handler_loses_its_item_and_its_slot_at_the_time_limit(s: Context) -> None:
+    """Interrupt the handler, fail its attempt, and fence only its own writes. Neither the next
+    item, a stop nor a close waits for it, and its late return finishes nothing."""
+    s.connect()
+    loop = work(s, 1, 2, timeout_ms=200, max_attempts=1)
+    for item in (1, 2):
+        s.expect_event("interrupted", item)
+    wait_for(lambda: s.query("queue.state", "queue")["dead"] == 2, "both items are dead letters")
+    s.driver.do("set", s.path, b"", None, None)
+    s.driver.fails("guard_failed", "inside", 1, "set", s.path, b"", None, None)
+    s.driver.do("tell", 1, "return")
+    s.expect_event("left", 1)
+    stop(s, loop)
+    session = s.driver.do("status")["session"]
+    s.disconnect()
+    wait_for(lambda: [r for r in s.requests("session.close") if r.args[0] == session],
+             "the session is closed")
+    s.driver.do("tell", 2, "throw")
+    s.expect_event("left", 2)
+    errors = [str(letter["error"]) for letter in s.query("queue.dead", "queue")["items"]]
+    same(["time limit" in error for error in errors], [True, True], "the errors %s" % errors)
+
+
+@rule
+def a_leader_loop_survives_a_failing_task(s: Context) -> None:
+    """Report the failure, resign, pause and campaign again, like the other loops."""
+    s.connect(log=True)
+    loop = s.driver.begin("loop", 1, s.at("term"))
+    first = s.expect_event("entered", 1)[2]
+    s.driver.do("tell", 1, "throw")
+    assert s.expect_event("entered", 1, count=2)[2] > first, "the term is the same"
+    same(s.expect_event("log", "retrying")[2]["operation"], "election.run", "the logged operation")
+    s.driver.begin("cancel", loop)
+    s.expect_event("interrupted", 1)
+    s.driver.do("tell", 1, "return")
+    s.driver.wait(loop)
 
 
 @rule
@@ -172,6 +213,8 @@ def a_claims_block_never_repeats_its_item_silently(s: Context) -> None:
     same(s.driver.do("queue_size", s.at("queue")), 0, "the size while the item is claimed")
     s.driver.do("release", s.at("queue"))
     same(s.driver.do("queue_size", s.at("queue")), 1, "the size after the item was given back")
+    s.call("queue.take", "queue")  # a second failure would delay it
+    s.call("queue.add", "queue", value="item")
     s.driver.do("acquire", "claim", s.at("queue"), {})
     block = s.driver.begin("block", 1, s.at("queue"))
     s.expect_event("entered", 1)

@@ -186,6 +186,18 @@ rule("a blocking worker retries, and extends the lease of a busy handler", funct
   assert(table.concat(attempts, " ") == "1 2" and jobs:size() == 0 and #jobs:dead_letters() == 0)
 end)
 
+rule("a blocking handler is interrupted at its time limit, in a loop and in a wait", function()
+  local jobs <const>, scope <const> = other:queue("/overdue"), other:scope()
+  for _, job in ipairs { "loop", "wait" } do assert(jobs:add(job)) end
+  assert(code_of(jobs:work(function(claim)
+    while claim.value == "loop" do end
+    scope:cancel()
+    while true do other:sleep(86400000) end
+  end, { scope = scope, timeout_ms = 200, max_attempts = 1 })) == "cancelled")
+  local letters <const> = jobs:dead_letters()
+  assert(#letters == 2 and letters[1].error:find("time limit") and letters[2].error:find("time limit"))
+end)
+
 rule("a worker continues after a loss that its handler has not noticed", function()
   local jobs <const>, scope <const>, attempts <const> = other:queue("/unnoticed"), other:scope(), {}
   assert(jobs:add("job", { max_attempts = 3 }))

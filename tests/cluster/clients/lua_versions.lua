@@ -124,8 +124,12 @@ same(office:while_leading("me", function()
   return terms < 2
 end), true)
 same(terms, 2)
-same(pcall(office.while_leading, office, "me", error), false)
-same(office:observe().token, nil, "the leader after the task has failed")
+same(office:while_leading("me", function()
+  terms = terms + 1
+  assert(terms == 4, "a bug of the task")
+  return false
+end), true)
+same(office:observe().token, nil, "the leader after the task has returned")
 
 assert(c:close())
 refused("closed", c:get("/"))

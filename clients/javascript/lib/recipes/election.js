@@ -1,8 +1,8 @@
 /** Leader election: terms, the leader loop and observers. */
 'use strict'
 
-const { Grant, acquire } = require('../grant')
-const { UNGUARDED } = require('../guards')
+const { Grant, acquire, describeFailure } = require('../grant')
+const { UNGUARDED, enclosingGrants } = require('../guards')
 const { Loop } = require('../loop')
 const { OWN, call, checkOptions, query, splitOptions } = require('../operations')
 const { getCore, interrupt, reference, runBlock } = require('../symbols')
@@ -63,7 +63,11 @@ async function whileLeading (client, path, value, work, options) {
         return await serveTerm(term, work, signal)
       } catch (error) {
         // Work that outlives its term fails in many ways, such as guard_failed.
-        if (!term?.loss && !core.isClosed && !isCausedByStop(error)) throw error
+        if (term?.loss || core.isClosed || isCausedByStop(error)) continue
+        if (!term || signal?.aborted) throw error
+        enclosingGrants(core, true) // after the loss of such a grant, the work would always fail
+        loop.print('election.run', error)
+        await loop.backOff('election.run', { message: String(describeFailure(error)) }, signal)
       }
     }
   } finally {

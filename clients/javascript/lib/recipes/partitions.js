@@ -9,7 +9,7 @@
  */
 'use strict'
 
-const { createError } = require('../errors')
+const { TidelockError, createError } = require('../errors')
 const { Grant, acquire, checkWork, describeFailure } = require('../grant')
 const { UNGUARDED, enclosingGrants } = require('../guards')
 const { Loop, PAUSE_MS_MIN } = require('../loop')
@@ -163,6 +163,8 @@ class PartitionsLoop {
       await partition[runBlock](() => signal.aborted ? undefined : task(partition))
       return `the task of partition ${partition.number} has returned`
     } catch (error) {
+      const isConsequence = error instanceof TidelockError || [error, error?.cause].includes(partition.signal.reason)
+      if (!isConsequence || !(signal.aborted || partition.loss)) this.#loop.print('partitions.run', error)
       return String(describeFailure(error))
     } finally {
       unsubscribe()

@@ -5,7 +5,7 @@ const { createError } = require('../errors')
 const { Grant, acquire, checkLimits, lostError } = require('../grant')
 const { queryPages } = require('../listing')
 const { OWN, call, checkData, query, splitOptions } = require('../operations')
-const { exchange, getCore, holding, keepLeased, reference, setDeadline, surrender } = require('../symbols')
+const { abandon, exchange, getCore, holding, keepLeased, reference, retryWith, setDeadline, surrender } = require('../symbols')
 const { after, now, shareTimeout, waitFor } = require('../time')
 const { Worker } = require('./worker')
 
@@ -75,14 +75,28 @@ class Claim extends Grant {
     if (this.#lease < Infinity) this[startLease](this.#lease, sent)
   }
 
+  async retry (allOptions) { return (await this[retryWith](...splitOptions({}, allOptions, ['delay', 'error']))).dead }
+
+  async giveUp (error, limits) { await this[retryWith]({ error: String(error), give_up: true }, limits) }
+
+  /** Takes the claim from a handler that is still running. */
+  [abandon] (loss, backoff) {
+    if (!this.held) return
+    const core = this.client[getCore]()
+    const args = { ...this[reference](), error: loss.message, backoff }
+    core.holdings.end(this[holding], loss)
+    for (const name of ['queue.retry', 'queue.give_back']) { // the second is for a rejection of the first
+      call(core, name, args, undefined, { isCleanup: true }).catch(() => {})
+    }
+  }
+
   /** Unlike a release, the call can be rejected, so the claim stays held until it succeeds. */
-  async retry (allOptions) {
-    const [args, options] = splitOptions(this[reference](), allOptions, ['delay', 'error'])
+  async [retryWith] (args, options) {
     const result = this.held && await this[exchange](async () => {
-      const retried = await call(this.client[getCore](), 'queue.retry', args, options, OWN)
+      const retried = await call(this.client[getCore](), 'queue.retry', { ...this[reference](), ...args }, options, OWN)
       return retried.returned && retried
     })
-    if (result) return result.dead
+    if (result) return result
     this.client[getCore]().fence.grants.delete(this[holding]) // the caller has finished with the claim
     throw this.#endedError()
   }
@@ -112,7 +126,7 @@ class Queue {
 
   #add (id, data, allOptions) {
     checkData(data)
-    const names = ['priority', 'max', 'delay', 'maxAttempts']
+    const names = ['priority', 'max', 'delay', 'maxAttempts', 'again']
     const [{ maxAttempts, ...args }, options] = splitOptions({ path: this.#fullPath, value: data, id }, allOptions, names)
     return call(this.#client[getCore](), 'queue.add', { ...args, max_attempts: maxAttempts }, options)
   }
@@ -134,9 +148,9 @@ class Queue {
   claim (options) { return this.#claim(options, false) }
 
   async #claim (allOptions, isWrite) {
-    const [args, options] = splitOptions({ path: this.#fullPath }, allOptions, ['try', 'lease'])
+    const [{ maxAttempts, ...args }, options] = splitOptions({ path: this.#fullPath }, allOptions, ['try', 'lease', 'maxAttempts'])
     const sent = now()
-    const claim = await acquire(this.#client, 'queue.claim', args, options, { Class: Claim, isWrite })
+    const claim = await acquire(this.#client, 'queue.claim', { ...args, max_attempts: maxAttempts }, options, { Class: Claim, isWrite })
     const lease = Number(args.lease)
     if (claim && lease) claim[startLease](lease, now() - sent > lease / LEASE_WAIT_SHARE ? now() : sent)
     return claim

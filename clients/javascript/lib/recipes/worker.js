@@ -6,19 +6,21 @@ const { checkWork, describeFailure } = require('../grant')
 const { UNGUARDED, enclosingGrants } = require('../guards')
 const { Loop } = require('../loop')
 const { checkOptions } = require('../operations')
-const { keepLeased } = require('../symbols')
-const { checkSignal, duration, onAbort } = require('../time')
+const { abandon, keepLeased, retryWith } = require('../symbols')
+const { after, checkSignal, duration, onAbort } = require('../time')
 const { checkWellFormed } = require('../watch')
 
-const RETRY_DELAY_MS_MAX = 300000
+const TIMEOUT_MS = 300000
+const YEAR_MS = 365 * 86400000 // the queue accepts no longer delay
 
 class Worker {
   #core
   #queue
   #handler
   #concurrency
-  #lease
-  #retryDelay
+  #claiming
+  #backoff
+  #timeout
   #signal
   #loop
   #stop = new AbortController()
@@ -26,11 +28,11 @@ class Worker {
 
   /** @param {import('../core').Core} core */
   constructor (core, queue, handler, options) {
-    const { concurrency = 1, lease, retryDelay, signal, ...unknown } = checkOptions(options)
+    const { concurrency = 1, lease, maxAttempts, retryDelay, timeout = TIMEOUT_MS, signal, ...unknown } = checkOptions(options)
     checkWork(handler)
     checkWellFormed(queue.path)
     if (Object.keys(unknown).length > 0) {
-      throw createError('bad_option', 'a worker accepts only the options concurrency, lease, retryDelay and signal')
+      throw createError('bad_option', 'a worker accepts only the options concurrency, lease, maxAttempts, retryDelay, timeout and signal')
     }
     if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
       throw createError('bad_params', 'the option `concurrency` must be an integer of 1 or more')
@@ -40,8 +42,10 @@ class Worker {
     this.#queue = queue
     this.#handler = handler
     this.#concurrency = concurrency
-    this.#lease = lease
-    this.#retryDelay = duration('retryDelay', retryDelay ?? 1000)
+    this.#claiming = { lease, maxAttempts, guard: UNGUARDED }
+    this.#backoff = Math.ceil(Math.min(duration('retryDelay', retryDelay ?? 1000), YEAR_MS))
+    this.#timeout = duration('timeout', timeout)
+    if (!this.#timeout) throw createError('bad_params', 'the option `timeout` must be more than 0, or Infinity for no limit')
     this.#signal = signal
   }
 
@@ -76,7 +80,7 @@ class Worker {
       if (this.#running === 0) this.#loop.wait()
       await this.#core.openSession({ signal, timeout: Infinity })
       enclosingGrants(this.#core, true)
-      return await this.#queue.claim({ lease: this.#lease, signal, guard: UNGUARDED })
+      return await this.#queue.claim({ ...this.#claiming, signal })
     } catch (error) {
       if (signal.aborted || !(this.#loop.survives(error) || error.code === 'no_node')) throw error
       await this.#loop.backOff('queue.claim', error, signal)
@@ -104,23 +108,42 @@ class Worker {
     stopExtending()
   }
 
+  /** A handler that exceeds its time limit cannot be forced to return, so its block ends without it. */
   async #attempt (claim) {
     const handler = this.#handler
+    let cancelTimer = () => {}
     try {
-      await handler(claim)
+      await new Promise((resolve, reject) => {
+        cancelTimer = after(this.#timeout, () => resolve(this.#abandon(claim)))
+        Promise.resolve(handler(claim)).then(resolve, reject)
+      }).finally(() => cancelTimer())
     } catch (error) {
-      if (claim.held) await this.#retry(claim, describeFailure(error)).catch(() => Promise.reject(error))
+      if (!claim.loss) await this.#retry(claim, error)
       return
     }
     if (claim.held) await claim.done()
   }
 
-  #retry (claim, error) {
-    const delay = Math.min(this.#retryDelay * 2 ** Math.min(Math.max(claim.attempts, 1) - 1, 64),
-      Math.max(RETRY_DELAY_MS_MAX, this.#retryDelay))
-    const fields = { operation: 'queue.work', path: this.#queue.path, cause: String(error), delayMs: Math.round(delay) }
-    this.#core.log('warning', 'retrying', fields)
-    return claim.retry({ delay, error })
+  #abandon (claim) {
+    const loss = createError('no_node', `the handler exceeded its time limit of ${this.#timeout} ms: pass a larger ` +
+      '`timeout` to `work` if it needs longer')
+    claim[abandon](loss, this.#backoff)
+    this.#report(loss.message, loss.message, 0)
+  }
+
+  async #retry (claim, error) {
+    const cause = describeFailure(error)
+    let result
+    try {
+      if (claim.held) result = await claim[retryWith]({ error: cause, backoff: this.#backoff }).catch(() => Promise.reject(error))
+    } finally {
+      this.#report(error, String(cause), result?.delay ?? 0)
+    }
+  }
+
+  #report (error, cause, delayMs) {
+    this.#loop.print('queue.work', error)
+    this.#core.log('warning', 'retrying', { operation: 'queue.work', path: this.#queue.path, cause, delayMs })
   }
 }
 

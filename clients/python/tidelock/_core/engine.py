@@ -66,7 +66,7 @@ class Engine:
         self.session_ids: Deque[int] = collections.deque(maxlen=SESSIONS_REMEMBERED)
         # The memberships of abandoned joins, by their node, while later joins are in flight.
         self.orphans: Dict[str, Hold] = {}
-        self.emit: Callable[[int, str, Dict[str, Any]], None] = lambda *_: None  # set by the driver
+        self.emit: Callable[..., None] = lambda *_: None  # set by the driver
         self.shutdown = Shutdown(self)
         self.closing = False
         self.stopped = False

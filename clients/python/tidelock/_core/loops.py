@@ -4,7 +4,7 @@ from __future__ import annotations
 import logging
 import math
 import random
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Optional
 
 from ..errors import Error
 from ..values import LoopStatus
@@ -50,12 +50,19 @@ class Loop:
         self.active_since = math.inf
         self.status = self.status._replace(state="waiting")
 
-    def failed(self, operation: str, cause: str, longest: float = PAUSE_S_MAX) -> float:
+    def failed(self, operation: str, cause: str, longest: float = PAUSE_S_MAX,
+               error: Optional[BaseException] = None) -> float:
         """Reports a failure, and returns the seconds to pause before the next attempt."""
         self.wait()
         self.failures += 1
         pause = backoff(self.failures, longest)
         self.status = self.status._replace(state="retrying", error=cause)
-        self.engine.log(logging.WARNING, "retrying", operation=operation, path=self.status.path,
-                        cause=cause, delay_ms=round(pause * 1000))
+        self.report(operation, cause, pause, error)
         return pause
+
+    def report(self, operation: str, cause: str, pause: float,
+               error: Optional[BaseException]) -> None:
+        """`error` is the exception of the application's task, which is never left unreported."""
+        self.engine.emit(logging.WARNING, "retrying", {
+            "server": self.engine.link.address, "operation": operation, "path": self.status.path,
+            "cause": cause, "delay_ms": round(pause * 1000)}, error)

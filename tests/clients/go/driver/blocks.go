@@ -92,6 +92,12 @@ func work(ctx context.Context, queue *tidelock.Queue, options tidelock.Map) erro
 	if options["retry_delay_ms"] != nil {
 		with = append(with, tidelock.RetryDelay(duration(options["retry_delay_ms"])))
 	}
+	if options["timeout_ms"] != nil {
+		with = append(with, tidelock.Timeout(duration(options["timeout_ms"])))
+	}
+	if attempts, given := options["max_attempts"].(int64); given {
+		with = append(with, tidelock.MaxAttempts(int(attempts)))
+	}
 	c := current.Load()
 	return queue.Work(ctx, func(ctx context.Context, claim *tidelock.Claim) error {
 		id, _ := strconv.ParseInt(string(claim.Value), 10, 64)

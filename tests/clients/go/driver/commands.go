@@ -107,7 +107,7 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 		return c.Call(ctx, "echo.back", tidelock.Map{"channel": make(chan int)})
 	case "create", "get", "set", "delete", "children":
 		return nodeCommand(ctx, c, name, path, args[1:])
-	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "heartbeat", "give_back_unused":
+	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "give_up", "heartbeat", "give_back_unused":
 		return grantCommand(ctx, c, name, path, args[1:])
 	case "mirror", "mirror_get", "mirror_exists", "mirror_children", "mirror_sizes", "mirror_stats", "mirror_close":
 		return mirrorCommand(ctx, c, name, path, args[1:])
@@ -120,16 +120,12 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 func connect(ctx context.Context, options tidelock.Map) error {
 	ctx, cancel := context.WithTimeout(ctx, duration(options["timeout_ms"]))
 	defer cancel()
-	var logger tidelock.Logger
-	if options["log"] == true {
-		logger = eventLogger{}
-	}
 	c, err := tidelock.Connect(ctx, tidelock.Options{
 		Servers: text(options["servers"]), Access: text(options["access"]), Cluster: text(options["cluster"]),
 		Session: duration(options["session_ms"]), NoSession: duration(options["session_ms"]) == 0,
 		ReopenSession: options["reopen"] == true, NoReopen: options["reopen"] == false, Prefix: text(options["prefix"]),
 
-		IgnoreDistance: options["ignore_distance"] == true, Logger: logger,
+		IgnoreDistance: options["ignore_distance"] == true, Logger: eventLogger{options["log"] == true},
 	})
 	if err == nil {
 		forget(&tells)
@@ -185,6 +181,8 @@ func grantCommand(ctx context.Context, c *tidelock.Client, name, path string, ar
 		return nil, grantAt(path).claim.Extend(ctx)
 	case "retry":
 		return grantAt(path).claim.Retry(ctx, text(args[1]), tidelock.Delay(duration(args[0])))
+	case "give_up":
+		return nil, grantAt(path).claim.GiveUp(ctx, text(args[0]))
 	case "heartbeat":
 		return nil, grantAt(path).member.Heartbeat(ctx)
 	case "held":
@@ -334,8 +332,11 @@ func recipeCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 		return nil, err
 	case "queue_add_once":
 		options := args[2].(tidelock.Map)
-		return c.Queue(path).AddOnce(ctx, text(args[0]), data(args[1]),
-			tidelock.Delay(duration(options["delay_ms"])), tidelock.MaxAttempts(int(options["max_attempts"].(int64))))
+		with := []tidelock.Option{tidelock.Delay(duration(options["delay_ms"])), tidelock.MaxAttempts(int(options["max_attempts"].(int64)))}
+		if options["again"] == true {
+			with = append(with, tidelock.Again())
+		}
+		return c.Queue(path).AddOnce(ctx, text(args[0]), data(args[1]), with...)
 	case "queue_dead":
 		letters, err := c.Queue(path).DeadLetters(ctx)
 		var rows []any

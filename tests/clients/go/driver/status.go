@@ -3,12 +3,15 @@ package main
 import tidelock "tidelock.invalid/tidelock.git/clients/go"
 
 // eventLogger emits each log record as an event.
-type eventLogger struct{}
+type eventLogger struct{ isEnabled bool }
 
 func (l eventLogger) Debug(message string, args ...any) { l.Warn(message, args...) }
 func (l eventLogger) Info(message string, args ...any)  { l.Warn(message, args...) }
 
-func (eventLogger) Warn(message string, args ...any) {
+func (l eventLogger) Warn(message string, args ...any) {
+	if !l.isEnabled {
+		return
+	}
 	fields := tidelock.Map{}
 	for i := 0; i < len(args); i += 2 {
 		fields[args[i].(string)] = args[i+1]

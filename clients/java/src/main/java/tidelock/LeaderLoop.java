@@ -132,7 +132,7 @@ public final class LeaderLoop implements Subscription {
             Scope.leave(block);
         }
         if (failure != null) {
-            long pause = loop.failed("task", failure, Loop.PAUSE_NANOS_MAX);
+            long pause = loop.failed("election.run", failure, Loop.PAUSE_NANOS_MAX);
             loop.report(failure);
             return Math.max(pause, SHORT_TERM_NANOS);
         }

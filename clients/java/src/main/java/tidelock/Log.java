@@ -24,7 +24,7 @@ final class Log {
         values[0] = server;
         for (int i = 1; i < values.length; i++) {
             format.append(' ').append(fields[2 * i - 2]).append("={").append(i).append('}');
-            String value = String.valueOf(fields[2 * i - 1]);
+            String value = String.valueOf(fields[2 * i - 1]).replaceAll("\\p{Cc}", " "); // may have an item's data
             values[i] = fields[2 * i - 2].equals("path") ? prefix.strip(value) : value;
         }
         outbox.execute(() -> write(level, format.toString(), values));

@@ -86,7 +86,7 @@ final class PartitionRun {
             attempts.enter(Status.LoopState.WAITING);
             return 0;
         }
-        return attempts.failed("partitions.task", failure != null ? failure
+        return attempts.failed("partitions.run", failure != null ? failure
                 : TidelockException.of("returned", "the task has returned while its partition is assigned"),
                 Loop.PAUSE_NANOS_MAX);
     }

@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 /** A queue with priorities. Items are bytes, and waiting consumers are served in the order of their arrival. */
 public final class WorkQueue {
     static final Ending EXTEND = Ending.repeated("queue.extend", "extended");
+    static final Ending RETRY = new Ending("queue.retry", "returned", Ending.OnFullDisk.DELETE_NODES);
     private static final Ending DONE = Ending.repeated("queue.done", "done");
     private static final GrantKind KIND = GrantKind.of(
             new Ending("queue.give_back", "returned", Ending.OnFullDisk.DELETE_NODES), GrantKind.Trait.HAS_ITEM);
@@ -102,7 +103,22 @@ public final class WorkQueue {
          * @throws TidelockException.LockLost if the claim has ended
          */
         public boolean retry(Duration delay, String error) {
-            var args = Values.with(hold.releaseArgs, "delay", Calls.millis(delay));
+            return Values.flag(fail("delay", Calls.millis(delay), error), "dead");
+        }
+
+        /**
+         * Makes the item a dead letter.
+         *
+         * @param error a text to keep with it, or null
+         * @throws TidelockException.LockLost if the claim has ended
+         */
+        public void giveUp(String error) {
+            fail("give_up", true, error);
+        }
+
+        /** Returns the result of {@code queue.retry}, which gets one more argument. */
+        Object fail(String argument, Object value, String error) {
+            var args = Values.with(hold.releaseArgs, argument, value);
             Holds holds = calls.engine().holds;
             if (!held()) { // a lost claim must not go on guarding the thread
                 release();
@@ -116,7 +132,7 @@ public final class WorkQueue {
                     throw lossError();
                 }
                 holds.forget(hold);
-                return Values.flag(result, "dead");
+                return result;
             });
         }
 
@@ -218,6 +234,15 @@ public final class WorkQueue {
         return copy("priority", "priority", priority);
     }
 
+    /**
+     * {@return a view of this queue whose {@link #addOnce} replaces the data of a waiting item with the same ID, or
+     * queues one more run after a running one}
+     */
+    @CheckReturnValue
+    public WorkQueue again() {
+        return copy("again", "again", true);
+    }
+
     private WorkQueue copy(String option, String argument, Object value) {
         var copy = new WorkQueue(calls, at, Values.with(itemArgs, argument, value));
         copies.add(copy.copies, option);
@@ -311,7 +336,7 @@ public final class WorkQueue {
 
     /** {@return the source of claims, for items that must survive the failure of their consumer} */
     public Acquirable<Claim> claims() {
-        return claims(calls, null);
+        return claims(calls, null, null);
     }
 
     /**
@@ -321,11 +346,12 @@ public final class WorkQueue {
      */
     @CheckReturnValue
     public Acquirable<Claim> claims(Duration lease) {
-        return claims(calls, Calls.millis(lease));
+        return claims(calls, Calls.millis(lease), null);
     }
 
-    private Acquirable<Claim> claims(Calls through, Long leaseMs) {
-        return new Acquirable<>(through, KIND, "queue.claim", Values.with(at, "lease", leaseMs),
+    private Acquirable<Claim> claims(Calls through, Long leaseMs, Integer maxAttempts) {
+        return new Acquirable<>(through, KIND, "queue.claim",
+                Values.with(Values.with(at, "lease", leaseMs), "max_attempts", maxAttempts),
                 hold -> new Claim(through, hold, leaseMs == null ? 0 : leaseMs));
     }
 
@@ -342,12 +368,12 @@ public final class WorkQueue {
     /**
      * Starts a worker.
      *
-     * @param options the concurrency, the lease and the delay after a failure
+     * @param options the concurrency, the limits and the delay after a failure
      * @param handler processes an item
      * @return the worker, which runs until it is closed
      */
     public Worker work(Worker.Options options, Worker.Handler handler) {
-        return Worker.start(claims(calls.forLoop(), options.leaseMs), options, handler);
+        return Worker.start(claims(calls.forLoop(), options.leaseMs, options.maxAttempts), options, handler);
     }
 
     /**
