@@ -79,6 +79,10 @@ func MaxHold(limit time.Duration) Option {
 	return checkUnit("MaxHold", limit, argument("max_hold", milliseconds(limit)))
 }
 
+// Label names the holder of a lock or a permit in `tidelock locks`, for example by a request's ID.
+// The maximum is 100 bytes.
+func Label(text string) Option { return argument("label", text) }
+
 // Lease makes the worker lose a [Claim] this long after it was granted or last extended.
 func Lease(lease time.Duration) Option {
 	return checkUnit("Lease", lease, argument("lease", milliseconds(lease)))

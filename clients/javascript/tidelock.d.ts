@@ -125,6 +125,8 @@ export interface GrantOptions extends AcquireOptions {
 export interface ReadWriteOptions extends AcquireOptions {
   /** Lets this client acquire what it already holds. Otherwise, a second acquisition waits for the first. */
   reentrant?: boolean | undefined
+  /** A text of at most 100 bytes that `tidelock locks` shows, such as a request's ID. */
+  label?: string | undefined
 }
 
 export interface LockOptions extends ReadWriteOptions {

@@ -264,14 +264,15 @@ shared.acquire = acquire
 
 local lock <const> = grant_class("lock.release", "released")
 local LOCKS <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
-                                guard = "table" }
+                                label = "string", guard = "table" }
 local LOCK <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
-                               reentrant = "boolean", timeout_ms = "integer", guard = "table" }
+                               reentrant = "boolean", timeout_ms = "integer", label = "string", guard = "table" }
 local DELAY_MS_MAX <const> = 60000
 
 local function lock_args(given)
   if (given.delay_ms or 0) > DELAY_MS_MAX then error("delay_ms must be 0 to " .. DELAY_MS_MAX, 3) end
-  return { delay = given.delay_ms, max_hold = given.max_hold_ms, reentrant = given.reentrant or nil }
+  return { delay = given.delay_ms, max_hold = given.max_hold_ms, reentrant = given.reentrant or nil,
+           label = given.label }
 end
 
 --- Take several locks in one transaction, without deadlock.
@@ -302,6 +303,7 @@ end
 --         be released as often
 -- @param options.max_hold_ms  the lock is lost this long after it was granted. held() turns false
 --         before another client can get it, even if no server is reachable
+-- @param options.label    a text that `tidelock locks` shows
 -- @param options.timeout_ms until a server has heard of it
 -- @param options.guard    tidelock.UNGUARDED: the wait has nothing to do with this coroutine's grants
 -- @return a lock {path, token}, which guards this coroutine's writes until it is released. <close>

@@ -299,12 +299,12 @@ def _milliseconds(name: str, value: Optional[float]) -> Optional[int]:
 
 
 def lock_args(path: Optional[str], reentrant: bool, delay: Optional[float] = None,
-              max_hold: Optional[float] = None) -> Dict[str, Any]:
+              max_hold: Optional[float] = None, label: Optional[str] = None) -> Dict[str, Any]:
     if delay is not None and seconds("delay", delay) > DELAY_S_MAX:
         raise make_error("bad_params",
                          f"the lock delay must be 0 to {DELAY_S_MAX} seconds, not {delay!r}")
     return _given(path=path, reentrant=reentrant or None, delay=_milliseconds("delay", delay),
-                  max_hold=_milliseconds("max_hold", max_hold))
+                  max_hold=_milliseconds("max_hold", max_hold), label=label)
 
 
 def lock_all_args(paths: Iterable[str], delay: Optional[float],

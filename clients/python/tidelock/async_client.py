@@ -192,26 +192,26 @@ class AsyncClient(BaseClient):
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
              delay: Optional[float] = None, max_hold: Optional[float] = None,
-             guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
+             label: Optional[str] = None, guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
         """Waits for an exclusive lock.
 
         Without `reentrant`, a second acquisition by this client waits for the first one's release.
         With it, all tasks of this client count as the same holder. `delay` is how long the lock
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
-        the grant reports that before another client can acquire it.
+        the grant reports that before another client can acquire it. `tidelock locks` shows `label`.
 
         A task that a block has started, but does not await, passes ``guard=UNGUARDED``. Otherwise
         a wait for that block's lock counts as a deadlock.
         """
-        args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label)
         return acquisition(self, AsyncGrant, self._waiting("lock.acquire", args, wait, guard))
 
     @must_be_awaited
     async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
-                       max_hold: Optional[float] = None,
+                       max_hold: Optional[float] = None, label: Optional[str] = None,
                        timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label)
         hold = await self._run(self._trying("lock.acquire", args, timeout))
         return AsyncGrant(self, hold) if hold else None
 
