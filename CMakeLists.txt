@@ -187,6 +187,12 @@ add_custom_command(
           RECIPES_SHIPPED ${recipes}
   DEPENDS ${recipes} recipes/embed.sh VERBATIM)
 target_sources(tl_lua PRIVATE ${CMAKE_BINARY_DIR}/recipes_shipped.c)
+add_custom_command(
+  OUTPUT ${CMAKE_BINARY_DIR}/turns_shipped.c
+  COMMAND sh recipes/embed.sh ${CMAKE_BINARY_DIR}/turns_shipped.c TURNS_SHIPPED lua/host/turns.lua
+  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+  DEPENDS lua/host/turns.lua recipes/embed.sh VERBATIM)
+target_sources(tl_lua PRIVATE ${CMAKE_BINARY_DIR}/turns_shipped.c)
 # ... and what their tests are written with.
 set(trial_library trial exploration checks signatures generated outcomes outside grants) # in the order of loading
 list(TRANSFORM trial_library REPLACE ".+" "lua/trial/\\0.lua")

@@ -156,6 +156,7 @@ struct script_result {
     struct buf message; /* text for a person */
     struct buf paths;   /* each as buf_put_bytes(); empty = what tx read (tx->reads) */
     bool until_gone;    /* WAIT: run again only when none of `paths` is there */
+    bool discards;      /* WAIT: the run's writes must be dropped */
     bool has_read_data; /* the function saw more of some node than that it exists */
     uint64_t within_ms; /* WAIT: run again then at the latest; 0 = only for a change */
     bool has_cancel;    /* WAIT: the recipe's `cancel` must run if the session ends first */
@@ -213,7 +214,7 @@ static inline void script_result_clear(struct script_result *out)
     buf_clear(&out->message);
     buf_clear(&out->paths);
     out->until_gone = out->has_cancel = out->continues = out->held = out->is_grant = false;
-    out->has_read_data = false;
+    out->has_read_data = out->discards = false;
     out->code = 0;
     out->fuel = out->within_ms = 0;
 }

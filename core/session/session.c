@@ -4,6 +4,7 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/session/session_cell.h"
+#include "core/tree/grant_record.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/node.h"
 #include "core/tree/tx_meter.h"
@@ -223,8 +224,11 @@ static uint64_t end_ephemeral(struct tx *t, struct bytes path, bool expired)
 
     CHECK(node_read(&t->over.view, path, &n)); /* T2 */
     const uint64_t work = 1 + node_bytes(&n) / WALK_WORK_BYTES;
+    const uint64_t delay_ms = expired ? node_linger_ms(n.life, n.life_ms) : 0;
+    const uint64_t taken_ms = grant_record_end(t, path, &n);
+
     tx_append_delete(t, path);
-    if (expired) tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms));
+    tx_append_placeholder(t, path, delay_ms > taken_ms ? delay_ms : taken_ms);
     return work;
 }
 

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
+#include "core/tree/grant_record.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/tx_meter.h"
@@ -32,16 +33,6 @@ static struct bytes salted_path(char room[LOCK_DELAY_PATH_BYTES], struct bytes p
     return record_path(room, first, hash_keyed(path, salt + first));
 }
 
-/* Returns false if an administrator has put an ephemeral node in its place. */
-static bool ensure_directory(struct tx *t, struct bytes path, enum node_life life)
-{
-    struct node n;
-
-    if (node_find(&t->over.view, path, &n)) return n.owner == 0;
-    tx_append_uncounted(t, &(struct op){ .kind = OP_CREATE, .path = path, .life = life });
-    return true;
-}
-
 static void ensure_salt(struct tx *t, struct node *directory)
 {
     const struct bytes path = BYTES_LIT(TREE_LOCK_DELAYS);
@@ -57,11 +48,19 @@ static void ensure_salt(struct tx *t, struct node *directory)
     CHECK(node_find(&t->over.view, path, directory));
 }
 
-static bool holds_shared_grants(struct bytes directory)
+/* The built-in recipes store no records (grant_record.h), and 0.5.0 knows these two names. */
+static bool delays_directory(struct tx *t, struct bytes path)
 {
+    const struct bytes directory = path_parent(path);
+    struct grant_record record;
+    struct node n;
+
     if (path_is_root(directory)) return false;
     return bytes_equal(path_name(directory), BYTES_LIT("holders")) ||
-           bytes_equal(path_name(directory), BYTES_LIT("readers"));
+           bytes_equal(path_name(directory), BYTES_LIT("readers")) ||
+           (node_read_head(&t->over.view, path, &n) &&
+            grant_record_find(&t->over.view, path, n.czxid, &record) &&
+            record.givers.len > 0);
 }
 
 /* The swapped halves differ from the record of a grant at the same path. */
@@ -90,8 +89,7 @@ uint64_t lock_delay_directory_left_ms(struct tx *t, struct bytes directory,
 {
     struct node n;
 
-    if (!holds_shared_grants(directory) ||
-        !node_find(&t->over.view, BYTES_LIT(TREE_LOCK_DELAYS), &n) ||
+    if (!node_find(&t->over.view, BYTES_LIT(TREE_LOCK_DELAYS), &n) ||
         !node_find(&t->over.view, directory_path(record, directory, &n), &n) ||
         n.expires <= t->clock_ms)
         return 0;
@@ -140,8 +138,8 @@ void lock_delay_start(struct tx *t, struct bytes path, uint64_t delay_ms)
 
     tx_charge(t, COST_OF_LOCK_DELAY);
     op.path = public_path(room, path);
-    if (!ensure_directory(t, path_parent(directory), NODE_STAYS)) return;
-    if (!ensure_directory(t, directory, NODE_CONTAINER)) return;
+    if (!tx_ensure_directory(t, path_parent(directory), NODE_STAYS)) return;
+    if (!tx_ensure_directory(t, directory, NODE_CONTAINER)) return;
     ensure_salt(t, &n);
     const struct bytes salted = salted_path(salted_room, path, &n);
 
@@ -150,7 +148,7 @@ void lock_delay_start(struct tx *t, struct bytes path, uint64_t delay_ms)
         op.path = salted;
     if (!node_find(&t->over.view, op.path, &n) || n.expires < t->clock_ms + delay_ms)
         replace_record(t, &op);
-    if (holds_shared_grants(path_parent(path))) add_to_directory(t, path, delay_ms);
+    if (delays_directory(t, path)) add_to_directory(t, path, delay_ms);
 }
 
 uint64_t lock_delay_left_ms(struct tx *t, struct bytes path,

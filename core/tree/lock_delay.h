@@ -11,8 +11,8 @@
  * record's data is a second hash, under a secret salt in the directory's data. If the first name
  * is taken by another path, the second hash is the name. An empty record is from 0.3.0.
  *
- * Grants in a directory named `holders` or `readers` have unique names, so their successors
- * cannot look up their records. Such a directory has one more record, which lasts until the last
+ * Grants that share a directory often have unique names, so their successors cannot look up
+ * their records. The directory therefore has one more record, which lasts until the last
  * of these delays ends. Its data is the sum of the numbers in the deleted grants. Pure. */
 #ifndef CORE_TREE_LOCK_DELAY_H
 #define CORE_TREE_LOCK_DELAY_H

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/tree/containers.h"
+#include "core/tree/grant_record.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
@@ -135,8 +136,11 @@ void tx_expire(struct tx *t, struct bytes path)
 
     containers_resume(t, path, &n);
     if (deferred.len > 0) delete_attached(t, deferred, n.czxid);
+    const uint64_t delay_ms = node_linger_ms(n.life, n.life_ms); /* E2 */
+    const uint64_t taken_ms = grant_record_end(t, path, &n);
+
     tx_append_delete(t, path);
-    tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms)); /* E2 */
+    tx_append_placeholder(t, path, delay_ms > taken_ms ? delay_ms : taken_ms);
     if (n.life == NODE_TRANSIENT) delete_attached(t, path_parent(path), t->zxid);
 }
 

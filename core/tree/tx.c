@@ -8,6 +8,7 @@
 #include "core/base/level.h"
 #include "core/base/limits.h"
 #include "core/tree/creators.h"
+#include "core/tree/grant_record.h"
 #include "core/tree/lock_delay.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/path.h"
@@ -259,6 +260,15 @@ void tx_append_uncounted(struct tx *t, const struct op *op)
 {
     tx_append(t, op);
     t->ops_count--;
+}
+
+bool tx_ensure_directory(struct tx *t, struct bytes path, enum node_life life)
+{
+    struct node n;
+
+    if (node_find(&t->over.view, path, &n)) return n.owner == 0;
+    tx_append_uncounted(t, &(struct op){ .kind = OP_CREATE, .path = path, .life = life });
+    return true;
 }
 
 void tx_why(struct tx *t, const char *format, ...)
@@ -588,8 +598,8 @@ static int delete_node(struct tx *t, struct bytes path, int64_t version, bool de
     if (err == 0 && n.children > 0) err = ERR_NOT_EMPTY;
     if (err == 0) err = tx_check_room(t, 1, path.len);
     if (err != 0) return err;
-    if (delays) tx_remove(t, path, &n);
-    else tx_append_delete(t, path);
+    if (!delays) n.life = NODE_STAYS;
+    tx_append_placeholder(t, path, tx_remove(t, path, &n));
     return 0;
 }
 
@@ -603,21 +613,27 @@ int tx_delete_without_delay(struct tx *t, struct bytes path, int64_t version)
     return delete_node(t, path, version, false);
 }
 
-void tx_remove(struct tx *t, struct bytes path, const struct node *n)
+uint64_t tx_remove(struct tx *t, struct bytes path, const struct node *n)
 {
     const uint64_t linger_ms = node_linger_ms(n->life, n->life_ms);
 
     if (linger_ms > 0 && n->owner != t->session) lock_delay_start(t, path, linger_ms);
+    const uint64_t taken_ms = grant_record_end(t, path, n);
+
     tx_append_delete(t, path);
+    return taken_ms;
 }
 
 void tx_append_placeholder(struct tx *t, struct bytes path, uint64_t linger_ms)
 {
     if (linger_ms == 0) return;
+    const struct tx_unasked unasked = tx_unasked_begin(t);
+
     tx_append(t, &(struct op){ .kind = OP_CREATE,
                                .path = path,
                                .life = NODE_TTL,
                                .life_ms = linger_ms });
+    tx_unasked_end(t, unasked);
 }
 
 void tx_append_delete(struct tx *t, struct bytes path)

@@ -16,10 +16,13 @@ bool tx_find_head(struct tx *t, struct bytes path, struct node *n);
 
 /* Adds an op that the server needs for its own records. It counts against no limit on ops. */
 void tx_append_uncounted(struct tx *t, const struct op *op);
+/* Creates such a directory if it is missing. False: an administrator has put an ephemeral node there. */
+bool tx_ensure_directory(struct tx *t, struct bytes path, enum node_life life);
 /* Makes the node `n` at `path` persistent if it is transient or attached: D2 of transient.h. */
 void tx_keep(struct tx *t, struct bytes path, const struct node *n);
-/* Deletes the node `n` at `path` on request, and starts its lock delay: X6. */
-void tx_remove(struct tx *t, struct bytes path, const struct node *n);
+/* Deletes the node `n` at `path` on request, and starts its lock delay: X6. Returns the result of
+ * grant_record_end(). */
+uint64_t tx_remove(struct tx *t, struct bytes path, const struct node *n);
 /* 0, or ERR_NOT_PERMITTED if the node `n` at `path` is protected by X5. */
 int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n);
 

@@ -507,10 +507,10 @@ static void wait_for_delay(lua_State *L, struct tx_run *run, int last)
         left_ms = is_directory ? lock_delay_directory_left_ms(run->tx, path, record, &weight)
                                : lock_delay_left_ms(run->tx, path, record);
     }
+    delays_note_seen(run, left_ms);
     if (left_ms == 0) return;
     buf_put_bytes(&run->out->paths, bytes_str(record));
     run->out->until_gone = false;
-    run->out->within_ms = left_ms < TX_WITHIN_MS_MIN ? TX_WITHIN_MS_MIN : left_ms;
 }
 
 /* Fills run->out, and returns false if there is nothing to wait for. */
@@ -534,7 +534,9 @@ static int push_turn_options(lua_State *L)
     const bool has_options = lua_istable(L, top);
 
     if (top - has_options < AT_FIRST_NODE || top - AT_FIRST_NODE >= TX_WAIT_PATHS_MAX) {
-        fault_raise(L, ERR_BAD_PARAMS, "tx:take_turn: pass the queue's path and 1 to %d nodes",
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "tx:take_turn: pass the queue's path and 1 to %d nodes, or declare in "
+                    "`grant` who excludes whom",
                     TX_WAIT_PATHS_MAX - 1);
     }
     if (!has_options) {
@@ -547,9 +549,22 @@ static int push_turn_options(lua_State *L)
     return top - 1;
 }
 
+static int take_turn_by_rule(lua_State *L)
+{
+    (void) tx_path_at(L, AT_PATH);
+    lua_getfield(L, LUA_REGISTRYINDEX, TX_TURN_FUNCTION);
+    lua_getfield(L, LUA_REGISTRYINDEX, TX_TURN_RULE);
+    lua_getfield(L, LUA_REGISTRYINDEX, TX_TURN_ARGS);
+    lua_rotate(L, 1, 3);
+    sandbox_call_recipe(L, lua_gettop(L) - 1, LUA_MULTRET);
+    return lua_gettop(L);
+}
+
 int tx_object_take_turn(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
+
+    if (run->has_rule) return take_turn_by_rule(L);
     const int last = push_turn_options(L);
     const int data = last + 1, try = last + 2, mine = last + 3, ahead = last + 4;
 

@@ -419,23 +419,63 @@ static bool has_field(const struct schema *s, uint32_t record, const char *name)
     return false;
 }
 
-/* A flag, or the names of the arguments that identify the resource. */
+/* Whether the value on top of the stack names an argument. */
+static bool is_argument(lua_State *L, const struct schema *s,
+                        const struct schema_function *f)
+{
+    return lua_type(L, -1) == LUA_TSTRING &&
+           (!f->has_args || has_field(s, f->args, lua_tostring(L, -1)));
+}
+
+/* A flag, or the names of the arguments and result fields that identify the resource. */
 static void check_exclusive(lua_State *L, const struct schema *s,
-                            const struct about_place *at, const struct schema_function *f)
+                            const struct about_place *at, struct schema_function *f)
 {
     const int type = lua_getfield(L, -1, "exclusive");
     bool is_valid = type == LUA_TNIL || type == LUA_TBOOLEAN;
 
     if (type == LUA_TTABLE) {
         is_valid = lua_rawlen(L, -1) > 0;
-        for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1))
-            is_valid = is_valid && lua_isinteger(L, -2) && lua_type(L, -1) == LUA_TSTRING &&
-                       (!f->has_args || has_field(s, f->args, lua_tostring(L, -1)));
+        for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1)) {
+            const bool is_result = lua_type(L, -1) == LUA_TSTRING &&
+                                   bytes_begin_with(text_at(L, -1), BYTES_LIT("result."));
+
+            f->grant.has_rule |= is_result;
+            is_valid =
+                is_valid && lua_isinteger(L, -2) && (is_result || is_argument(L, s, f));
+        }
     }
     if (!is_valid)
-        reject(L, at, "exclusive must be true, false or a list of declared arguments",
+        reject(L, at,
+               "exclusive must be true, false or a list of declared arguments and of "
+               "\"result.FIELD\"",
                NULL);
     lua_pop(L, 1);
+}
+
+static void check_rule(lua_State *L, const struct schema *s, const struct about_place *at,
+                       struct schema_function *f)
+{
+    const int grant = lua_gettop(L);
+    const int conflicts = lua_getfield(L, grant, "conflicts");
+
+    if (conflicts != LUA_TNIL && conflicts != LUA_TFUNCTION)
+        reject(L, at, "conflicts must be a function of the arguments of two calls", NULL);
+    const int capacity = lua_getfield(L, grant, "capacity");
+
+    if (capacity != LUA_TNIL && capacity != LUA_TFUNCTION &&
+        !(lua_isinteger(L, -1) && lua_tointeger(L, -1) > 0))
+        reject(L, at, "capacity must be a positive integer or a function of the arguments",
+               NULL);
+    const int order = lua_getfield(L, grant, "order");
+
+    if (order != LUA_TNIL && order != LUA_TFUNCTION && !is_argument(L, s, f))
+        reject(L, at,
+               "order must be a declared argument, or a function of the arguments of two "
+               "calls",
+               NULL);
+    f->grant.has_rule |= conflicts != LUA_TNIL || capacity != LUA_TNIL || order != LUA_TNIL;
+    lua_settop(L, grant);
 }
 
 static void read_release(lua_State *L, struct schema *s, const struct schema_module *m,
@@ -463,11 +503,17 @@ static void read_grant(lua_State *L, struct schema *s, const struct schema_modul
         reject(L, at, "expected a table, such as { exclusive = true }", NULL);
     if (strlen(at->outer->key) + strlen(GRANT_REMAINING_SUFFIX) > SCHEMA_NAME_BYTES_MAX)
         reject(L, at, "the function's name must not be longer than 53 bytes", NULL);
-    allow_keys(L, at, "release, exclusive, own_try", false);
+    allow_keys(L, at, "release, exclusive, conflicts, capacity, order, own_try", false);
     check_exclusive(L, s, at, f);
+    check_rule(L, s, at, f);
     read_release(L, s, m, at, &f->grant);
     f->grant.is_declared = true;
     f->grant.lists_try = f->has_args && has_field(s, f->args, "try");
+    if (f->has_args) {
+        f->grant.listed = (uint8_t) (GRANT_DELAY * has_field(s, f->args, "delay") |
+                                     GRANT_MAX_HOLD * has_field(s, f->args, "max_hold") |
+                                     GRANT_MIN_HOLD * has_field(s, f->args, "min_hold"));
+    }
     f->grant.own_try = read_flag(L, at, "own_try", false);
     if (f->grant.own_try && !f->grant.lists_try)
         reject(L, at, "with own_try, `args` must list the argument `try`", NULL);

@@ -56,11 +56,16 @@ struct schema_type {
     struct schema_range parts;
 };
 
+/* The arguments that the server can supply for a grant, besides `try`. */
+enum { GRANT_DELAY = 1, GRANT_MAX_HOLD = 2, GRANT_MIN_HOLD = 4 };
+
 struct schema_grant {
     bool is_declared;
     bool has_release; /* a function of the recipe; otherwise the server supplies one */
     bool lists_try;   /* among its arguments */
     bool own_try;     /* the function may wait despite `try` */
+    bool has_rule;    /* for tx:take_turn: lua/host/turns.lua */
+    uint8_t listed;   /* GRANT_DELAY and the others, if they are among its arguments */
     uint32_t release; /* the offset in `names` of the whole name that a client calls */
 };
 

@@ -68,7 +68,8 @@
  *                          node stays so; shared: the node may be another user's ephemeral one
  *     tx:touch(path)       its ttl begins anew; nothing else changes
  *     tx:delete(path [, {version, no_delay}])
- *     tx:grant(path [, data [, {delay, max_hold}]])  creates a holder's node, and returns the grant
+ *     tx:grant(path [, data [, {delay, max_hold, min_hold}]])  creates a holder's node, and returns
+ *                          the grant. During a lock delay, it makes the call wait instead
  *     tx:release(grant)    deletes its nodes if they are held, and returns whether they were, and
  *                          the delay unless it is the default. A path stands for whoever holds it
  *     tx:revoke(grant)     the same for a grant that the recipe manages; always starts the delay
@@ -108,6 +109,7 @@
 
 #include "core/machine/later_share.h"
 #include "core/machine/script.h"
+#include "core/tree/lock_delay.h"
 #include "lua/sandbox/sandbox.h"
 
 /* One is near 10 ns of the leader's loop. */
@@ -132,6 +134,20 @@ static_assert((int) TX_CALL_FUEL >= (int) SANDBOX_HOOK_FUEL,
 struct lua_host;
 struct owner_scope;
 
+/* In milliseconds; -1 if not given. */
+struct grant_options {
+    int64_t delay, max_hold, min_hold;
+};
+
+/* What a run has learned about lock delays: tx_delays.c. */
+struct run_delays {
+    bool are_missed;    /* it is a user's grant, and has asked for no delay so far */
+    bool refuse;        /* the function must not wait, so tx:grant fails instead */
+    uint64_t seen_ms;   /* the shortest delay that it was told of, or 0 */
+    uint64_t missed_ms; /* the longest one of the paths that it took to be free, or 0 */
+    char missed_record[LOCK_DELAY_PATH_BYTES];
+};
+
 /* One run. The bufs are work space that outlives it: a Lua error may end any call. */
 struct tx_run {
     struct tx *tx;
@@ -139,6 +155,10 @@ struct tx_run {
     struct script_result *out; /* says what to wait for */
     bool waits;                /* tx:wait() was called: its value must be returned */
     bool has_granted;          /* the function has called tx:grant */
+    struct buf granted;        /* the nodes of its tx:grant calls, each as buf_put_bytes() */
+    struct grant_options supplied; /* the caller's arguments, which are the defaults of tx:grant */
+    struct run_delays delays;
+    bool has_rule;             /* its declaration drives tx:take_turn: lua/host/turns.lua */
     bool tries;                /* the host turns a wait into the result nil */
     bool uses_steps;           /* it read event.at or called tx:fuel() */
     bool far_known;
@@ -168,6 +188,11 @@ void tx_object_setup(lua_State *L); /* once a state */
 /* The registry's name for the path that a migration's step has used last, which its error names. */
 #define TX_LAST_NODE "tidelock.last_node"
 void tx_note_node(lua_State *L, const struct tx_run *run, struct bytes path);
+
+/* The registry's names for tx:take_turn() of a run that `has_rule`, and for its first two arguments. */
+#define TX_TURN_FUNCTION "tidelock.turn"
+#define TX_TURN_RULE     "tidelock.turn_rule"
+#define TX_TURN_ARGS     "tidelock.turn_args"
 
 /* Pushes a new table of all functions of `tx`, by name. */
 void tx_object_push_methods(lua_State *L);

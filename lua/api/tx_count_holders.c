@@ -50,6 +50,7 @@ int tx_object_count_holders(lua_State *L)
     struct holder_counts counts = { 0 };
 
     tx_charge_read(L, run, TX_SEEK_FUEL);
+    delays_note_read(L, run, path, true);
     for (bool found = tx_child_next(run->tx, path, BYTES_LIT(""), KV_FORWARD, &run->name);
          found; found = tx_sibling_next(run->tx, path, buf_bytes(&run->name), KV_FORWARD,
                                         &run->name)) {

@@ -1,5 +1,5 @@
 /* tx_granted.c -- tx:granted() finds a grant's node by its own path or by the path of
- * its lock. tx:delay() sets how long the path of a deleted grant must stay free.
+ * its lock.
  *
  * A grant's token is the zxid that created its node. Nodes are not indexed by token, so a
  * search is needed. It tries the nodes of the caller's session first, because most callers
@@ -7,7 +7,6 @@
 #include <lauxlib.h>
 
 #include "core/base/errors.h"
-#include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/text.h"
@@ -101,28 +100,4 @@ int tx_object_granted(lua_State *L)
     if (find_own(L, run, directory, token)) return push_path(L, buf_bytes(&run->name));
     if (find_any(L, run, directory, token)) return push_path(L, buf_bytes(&run->note));
     return 1;
-}
-
-int tx_object_delay(lua_State *L)
-{
-    struct tx_run *run = tx_run_of(L);
-    const struct bytes path = tx_path_at(L, AT_PATH);
-
-    tx_charge_read(L, run, TX_READ_FUEL);
-    tx_raise_if(L, tx_ask(run->tx, PERMISSION_READ, path), AT_PATH);
-    char record[LOCK_DELAY_PATH_BYTES];
-    uint64_t left_ms = lock_delay_left_ms(run->tx, path, record), weight = 0;
-
-    if (left_ms == 0)
-        left_ms = lock_delay_directory_left_ms(run->tx, path, record, &weight);
-    if (left_ms == 0) {
-        lua_pushnil(L);
-        return 1;
-    }
-    lua_pushinteger(L, (lua_Integer) left_ms);
-    text_push(L, bytes_str(record));
-    if (weight == 0) return 2;
-    lua_pushinteger(L,
-                    weight < LOCK_DELAY_WEIGHT_MAX ? (lua_Integer) weight : LUA_MAXINTEGER);
-    return 3;
 }

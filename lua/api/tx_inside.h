@@ -22,6 +22,14 @@ void tx_charge_ancestors(lua_State *L, struct bytes path);
 
 void tx_allow_overdraft(struct tx_run *run, enum overdraft wanted); /* in tx_overdraft.c */
 
+/* Lock delays, in tx_delays.c. */
+/* The function was told of a delay, or with 0 that there is none. */
+void delays_note_seen(struct tx_run *run, uint64_t left_ms);
+/* The function has found no node at `path`, or has counted or listed its children. */
+void delays_note_read(lua_State *L, struct tx_run *run, struct bytes path, bool is_directory);
+/* Returns only if `path` may be granted now. */
+void delays_enforce(lua_State *L, struct tx_run *run, struct bytes path);
+
 /* The time until the lease of the node expires, or -1 if it has none. In tx_lease.c. */
 int64_t tx_lease_left_ms(struct tx *t, struct bytes path);
 
@@ -61,7 +69,7 @@ int tx_object_waiting(lua_State *L);
 int tx_object_check_kind(lua_State *L); /* in kinds.c */
 int tx_object_claim(lua_State *L);      /* in kinds.c */
 int tx_object_reserve(lua_State *L); /* in nesting.c */
-int tx_object_delay(lua_State *L);   /* in tx_granted.c */
+int tx_object_delay(lua_State *L);   /* in tx_delays.c */
 int tx_object_granted(lua_State *L); /* in tx_granted.c */
 int tx_object_grant(lua_State *L);   /* in tx_grant.c */
 int tx_object_release(lua_State *L); /* in tx_grant.c */

@@ -31,7 +31,9 @@ static bool read_node(lua_State *L, struct node *n)
     struct bytes path = tx_path_at(L, 2);
 
     tx_charge_read(L, run, TX_READ_FUEL);
-    return tx_read(run->tx, path, n);
+    if (tx_read(run->tx, path, n)) return true;
+    delays_note_read(L, run, path, false);
+    return false;
 }
 
 static bool read_data(lua_State *L, struct node *n)
@@ -53,6 +55,7 @@ int tx_object_count(lua_State *L)
     struct node n;
 
     lua_pushinteger(L, read_node(L, &n) ? (lua_Integer) n.children : 0);
+    delays_note_read(L, tx_run_of(L), text_at(L, 2), true);
     return 1;
 }
 
@@ -164,6 +167,7 @@ int tx_object_children(lua_State *L)
                     "tx:children call",
                     (int) LIST_COUNT_MAX);
     }
+    delays_note_read(L, run, path, true);
     lua_newtable(L);
     luaL_setmetatable(L, VALUE_DECODED);
     buf_clear(&run->name);
@@ -219,8 +223,7 @@ static int call_each_next(lua_State *L)
 
 int tx_object_each(lua_State *L)
 {
-    (void) tx_run_of(L);
-    (void) tx_path_at(L, 2);
+    delays_note_read(L, tx_run_of(L), tx_path_at(L, 2), true);
     (void) tx_data_at(L, 3);
     lua_settop(L, 3);
     lua_pushvalue(L, lua_upvalueindex(1));
@@ -247,9 +250,11 @@ int tx_push_neighbour(lua_State *L, struct tx_run *run, struct bytes parent,
 static int push_end(lua_State *L, enum kv_direction direction)
 {
     struct tx_run *run = tx_run_of(L);
+    const struct bytes path = tx_path_at(L, 2);
 
+    delays_note_read(L, run, path, true);
     buf_clear(&run->name);
-    return tx_push_neighbour(L, run, tx_path_at(L, 2), direction);
+    return tx_push_neighbour(L, run, path, direction);
 }
 
 static int push_sibling(lua_State *L, enum kv_direction direction)
@@ -289,6 +294,7 @@ int tx_object_find(lua_State *L)
     struct bytes path = tx_path_at(L, 2), prefix = text_strictly_at(L, 3);
     struct node n;
 
+    delays_note_read(L, run, path, true);
     buf_clear(&run->name);
     buf_put_bytes_raw(&run->name, prefix);
     path_join(&run->other, path, prefix);

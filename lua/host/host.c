@@ -274,6 +274,8 @@ static void frame_fini(struct host_frame *f)
     buf_fini(&f->run.other);
     buf_fini(&f->run.note);
     buf_fini(&f->run.queue);
+    buf_fini(&f->run.granted);
+    buf_fini(&f->received);
     buf_fini(&f->out.value);
     buf_fini(&f->out.message);
     buf_fini(&f->out.paths);

@@ -32,6 +32,7 @@ void about_load(lua_State *L)
         L, &s->schema, (struct schema_module){ module, s->name, s->is_new }, &s->declared);
 
     s->declares = found != SCHEMA_NONE;
+    turns_load(L, s, module);
     if (found == SCHEMA_MARKED && !s->keeps_about) drop_about(L, module);
 }
 
@@ -77,6 +78,7 @@ void about_load_library(lua_State *L)
     if (found == SCHEMA_NONE) return;
     if (found == SCHEMA_MARKED) drop_about(L, library);
     push_copy(L, library);
+    if (lua_getmetatable(L, library)) lua_setmetatable(L, -2);
     for (uint32_t i = added.first; i < added.first + added.count; i++) {
         const char *name = schema_name(schema, schema_function_at(schema, i)->name);
 
@@ -100,7 +102,7 @@ static void cache_name(lua_State *L, const char *name)
 void about_cache_names(lua_State *L)
 {
     static const char *const names[] = { "path",      "paths", "token", "release_with",
-                                         "remaining", "data",  "try" };
+                                         "remaining", "data",  "try",   "min_hold" };
     const struct recipe_state *s = state_of(L);
 
     for (uint32_t i = 0; i < s->declared.count && i < FREE_FUNCTIONS; i++) {

@@ -1,4 +1,4 @@
-/* host_grants.c -- what follows from the key `grant` in a function's declaration: the argument `try`,
+/* host_grants.c -- what follows from the key `grant` in a function's declaration: the supplied arguments,
  * the check of the result, and the functions FUNCTION._release and FUNCTION._remaining.
  *
  * The rules for FUNCTION also apply to those two (rules_function() in core/access/rules.c). */
@@ -6,6 +6,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/tree/grant_record.h"
 #include "core/tree/path.h"
 #include "lua/api/tx_grant.h"
 #include "lua/host/host_inside.h"
@@ -52,18 +53,20 @@ bool grants_replace_by_supplied(lua_State *L, struct tx_run *run)
     struct bytes grant;
     enum grant_supplied which;
 
-    if (run->call->cancel || !split_supplied(run->call->function, &grant, &which))
-        return false;
-    const struct schema_function *f = schema_find(&s->schema, s->declared, grant);
+    if (run->call->cancel) return false;
+    const struct schema_function *f = split_supplied(run->call->function, &grant, &which)
+                                          ? schema_find(&s->schema, s->declared, grant)
+                                          : NULL;
+    const bool is_declared = f != NULL && f->grant.is_declared &&
+                             (which != GRANT_RELEASE || !f->grant.has_release);
 
-    if (f == NULL || !f->grant.is_declared) return false;
-    if (which == GRANT_RELEASE && f->grant.has_release) return false;
+    if (!is_declared && !givers_name_call(run->tx, run->call, &which)) return false;
     lua_pop(L, 1);
     grant_push_function(L, run, which);
     return true;
 }
 
-/* --- try --- */
+/* --- supplied arguments --- */
 
 /* Removes `try` from the arguments unless the function lists it. */
 static bool take_try(lua_State *L, const struct schema_grant *grant, int args)
@@ -82,6 +85,23 @@ static bool take_try(lua_State *L, const struct schema_grant *grant, int args)
     return tries;
 }
 
+static bool wants_try(lua_State *L, int args)
+{
+    if (!lua_istable(L, args)) return false;
+    const bool tries = lua_getfield(L, args, "try") == LUA_TBOOLEAN && lua_toboolean(L, -1);
+
+    lua_pop(L, 1);
+    return tries;
+}
+
+static bool has_argument(lua_State *L, int args, const char *name)
+{
+    const bool has = lua_getfield(L, args, name) != LUA_TNIL;
+
+    lua_pop(L, 1);
+    return has;
+}
+
 static bool has_max_hold(lua_State *L, int args)
 {
     if (!lua_istable(L, args)) return false;
@@ -92,6 +112,44 @@ static bool has_max_hold(lua_State *L, int args)
     return has;
 }
 
+static void remove_argument(lua_State *L, int args, const char *name)
+{
+    if (lua_getfield(L, args, name) != LUA_TNIL) {
+        lua_pushnil(L);
+        lua_setfield(L, args, name);
+    }
+    lua_pop(L, 1);
+}
+
+/* A function that lists `delay` or `max_hold`, or declares no arguments, may mean something else by them. */
+static void take_options(lua_State *L, struct tx_run *run, const struct schema_function *f,
+                         int args)
+{
+    const unsigned unlisted = ~(unsigned) f->grant.listed;
+    const unsigned which =
+        (f->has_args && !run->is_built_in ? GRANT_DELAY | GRANT_MAX_HOLD : 0) |
+        GRANT_MIN_HOLD;
+
+    if (!lua_istable(L, args)) return;
+    if (run->is_built_in && !has_argument(L, args, "min_hold")) return;
+    grant_options_read(L, args, which & unlisted, &run->supplied);
+    if (which & unlisted & GRANT_DELAY) remove_argument(L, args, "delay");
+    if (which & unlisted & GRANT_MAX_HOLD) remove_argument(L, args, "max_hold");
+    if (unlisted & GRANT_MIN_HOLD) remove_argument(L, args, "min_hold");
+}
+
+void grants_reset(struct host_frame *f)
+{
+    struct tx_run *run = &f->run;
+
+    run->supplied =
+        f == run->host->frames ? (struct grant_options){ -1, -1, -1 } : f[-1].run.supplied;
+    run->delays.are_missed = run->delays.refuse = run->has_rule = false;
+    run->delays.seen_ms = run->delays.missed_ms = 0;
+    buf_clear(&run->granted);
+    buf_clear(&f->received);
+}
+
 /* A call with `try` writes to a transaction of its own, which a wait discards. */
 void grants_begin(lua_State *L, struct tx_run *run, const struct schema_function *f,
                   int args)
@@ -99,9 +157,13 @@ void grants_begin(lua_State *L, struct tx_run *run, const struct schema_function
     struct host_frame *frame = frame_of(run);
     const bool tries = !f->grant.own_try && take_try(L, &f->grant, args);
 
+    frame->wants_time_limit = !run->is_built_in && has_max_hold(L, args);
+    take_options(L, run, f, args);
     if (run->call->cancel || run->call->event != NULL) return;
     frame->grant = f->grant;
-    frame->wants_time_limit = !run->is_built_in && has_max_hold(L, args);
+    if (f->grant.has_rule) turns_begin(L, run, f, args);
+    run->delays.are_missed = !run->is_built_in;
+    run->delays.refuse = !tries && (!f->waits || (f->grant.own_try && wants_try(L, args)));
     run->has_granted = false;
     if (!tries) return;
     frame->around_try = run->tx;
@@ -137,8 +199,61 @@ static void end_try(struct host_frame *f, struct script_result *out)
     f->run.tries = false;
 }
 
+/* --- the end of a run --- */
+
+/* Returns the first of these nodes that this transaction has given to the caller, or null bytes. */
+static struct bytes first_taken(struct tx *t, struct bytes nodes)
+{
+    struct node n;
+
+    for (struct reader each = reader_of(nodes); reader_left(&each) > 0;) {
+        const struct bytes path = read_bytes(&each, SIZE_MAX);
+
+        if (node_read_head(&t->over.view, path, &n) && n.owner != 0 && n.mzxid == t->zxid)
+            return path;
+    }
+    return (struct bytes){ 0 };
+}
+
+/* The wait would commit the grant, and the next run would wait behind it. */
+static void refuse_wait_with_grant(struct host_frame *f, struct script_result *out)
+{
+    struct bytes node = first_taken(f->run.tx, buf_bytes(&f->run.granted));
+
+    if (node.len == 0) node = first_taken(f->run.tx, buf_bytes(&f->received));
+    if (node.len == 0) return;
+    end_with(out, ERR_SCRIPT_FAILED, BYTES_LIT("the function has taken the grant "));
+    value_put_text(&out->message, node, PATH_BYTES_MAX);
+    buf_put_text(&out->message,
+                 ", so it cannot wait. Wait first and take grants last, or take "
+                 "several locks at once with lock.acquire_all");
+}
+
+/* Whatever else the call waits for, it runs again when a lock delay that it has seen is over. */
+static void end_wait(struct host_frame *f, struct script_result *out)
+{
+    const uint64_t seen_ms = f->run.delays.seen_ms;
+
+    if (seen_ms > 0 && (out->within_ms == 0 || seen_ms < out->within_ms))
+        out->within_ms = seen_ms < TX_WITHIN_MS_MIN ? TX_WITHIN_MS_MIN : seen_ms;
+    if (!out->discards && !f->run.tries) refuse_wait_with_grant(f, out);
+}
+
+static void tell_caller(const struct host_frame *f, struct host_frame *caller)
+{
+    const uint64_t seen_ms = f->run.delays.seen_ms;
+
+    if (seen_ms > 0 &&
+        (caller->run.delays.seen_ms == 0 || seen_ms < caller->run.delays.seen_ms))
+        caller->run.delays.seen_ms = seen_ms;
+    buf_put_bytes_raw(&caller->received, buf_bytes(&f->run.granted));
+    buf_put_bytes_raw(&caller->received, buf_bytes(&f->received));
+}
+
 void grants_end(struct host_frame *f, struct script_result *out)
 {
+    if (out->outcome == SCRIPT_WAIT) end_wait(f, out);
+    if (f != f->run.host->frames) tell_caller(f, f - 1);
     out->is_grant = f->grant.is_declared && (out->outcome == SCRIPT_WAIT || f->has_granted);
     out->is_built_in = f->run.is_built_in;
     f->grant.is_declared = f->has_granted = false;
@@ -207,6 +322,22 @@ static void check_grant(lua_State *L, struct tx_run *run, int result)
         check_holder(L, run, token);
 }
 
+/* A reentrant call returns an older grant, whose options stay as they are. */
+static void check_min_hold(lua_State *L, const struct tx_run *run, int result)
+{
+    struct grant_record record;
+
+    lua_getfield(L, result, "token");
+    if ((uint64_t) lua_tointeger(L, -1) != run->tx->zxid) return;
+    lua_getfield(L, result, "path");
+    if (grant_record_find(&run->tx->over.view, text_at(L, -1), run->tx->zxid, &record) &&
+        record.until_ms > 0)
+        return;
+    fault_raise(L, ERR_BAD_OPTION,
+                "this function does not support `min_hold`, because its grant is not from "
+                "tx:grant");
+}
+
 static void note_holder(lua_State *L, struct buf *nodes)
 {
     if (lua_type(L, -1) == LUA_TSTRING) buf_put_bytes(nodes, text_at(L, -1));
@@ -241,6 +372,8 @@ void grants_check_result(lua_State *L, struct tx_run *run, int result)
     }
     /* The built-in recipes cannot change, so the check in their tests is enough. */
     if (!run->is_built_in || run->host->checks_outcomes) check_grant(L, run, result);
+    if (!run->host->frames[0].run.is_built_in) givers_add(L, frame_of(run), result);
+    if (run->supplied.min_hold > 0) check_min_hold(L, run, result);
     if (f == run->host->frames) {
         /* Not "release": a client may make the result an object that has such a method. */
         lua_pushliteral(L, "release_with");

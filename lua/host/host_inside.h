@@ -10,6 +10,8 @@
  *     host_migrations.c  calls wait while their recipe's tree goes to a new version
  *     host_owners.c   runs act as their recipe's owner
  *     host_grants.c   what follows from the declaration of a grant
+ *     host_givers.c   the records of grants, by which they outlast changes of their recipes
+ *     host_turns.c    tx:take_turn() by a declared rule
  *     host_log.c      what they say: tx:log(), errors with their stack, steps
  *     host_records.c  what every function did; who goes over the budget too often rests */
 #ifndef LUA_HOST_HOST_INSIDE_H
@@ -21,7 +23,7 @@
 #include "lua/host/host.h"
 #include "lua/sandbox/profile.h"
 #include "lua/api/schema.h"
-#include "lua/api/tx.h"
+#include "lua/api/tx_grant.h"
 
 enum {
     HOST_MESSAGE_BYTES_MAX = 4096,
@@ -78,6 +80,7 @@ struct host_frame {
     struct schema_grant grant; /* of the running function */
     bool wants_time_limit;         /* the caller of a grant has passed `max_hold` */
     bool has_granted; /* the top-level call has returned that grant */
+    struct buf received; /* the grants of its inner runs, each as buf_put_bytes() */
     struct tx try_tx, *around_try; /* while run.tries */
 };
 
@@ -180,11 +183,22 @@ void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NA
 bool grants_name_is_supplied(struct bytes function);
 /* If the run calls such a function, and it exists, replaces the top of the stack by it. */
 bool grants_replace_by_supplied(lua_State *L, struct tx_run *run);
+void grants_reset(struct host_frame *f); /* before every run */
 /* Call before a declared grant runs. May replace run->tx, until grants_end(). */
 void grants_begin(lua_State *L, struct tx_run *run, const struct schema_function *f, int args);
-/* These two do nothing for other functions. */
+/* This does nothing for other functions. */
 void grants_check_result(lua_State *L, struct tx_run *run, int result);
-void grants_end(struct host_frame *f, struct script_result *out);
+void grants_end(struct host_frame *f, struct script_result *out); /* after every run */
+
+/* host_turns.c */
+void turns_load(lua_State *L, const struct recipe_state *s, int module); /* while it has `about` */
+void turns_begin(lua_State *L, struct tx_run *run, const struct schema_function *f, int args);
+
+/* host_givers.c */
+/* Records that the running function has returned the valid grant at `result`. */
+void givers_add(lua_State *L, struct host_frame *f, int result);
+/* Whether the arguments are a grant that is held, and the call is one that its giver has promised. */
+bool givers_name_call(struct tx *t, const struct script_call *call, enum grant_supplied *which);
 
 /* host_states.c */
 /* Compiles a recipe or a library and pushes its function, or raises. */

@@ -411,6 +411,7 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
         sandbox_share(b, around);
     }
     f->run.waits = f->run.far_known = f->run.uses_steps = false;
+    grants_reset(f);
     note_sources(f, around != NULL);
     f->state->running = true;
     fuel_first = b->fuel;
@@ -550,13 +551,14 @@ static void end_inside(lua_State *L, struct host_frame *f, struct tx_run *run)
     }
     const struct caller_position joined_at = caller_position(run->tx);
 
-    if (tx_join(run->tx, &f->tx) != 0) {
+    if (!out->discards && tx_join(run->tx, &f->tx) != 0) {
         fault_raise(L, ERR_TOO_LARGE,
                     "%s: the called function's writes exceed the transaction size limit",
                     lua_tostring(L, 2));
     }
-    caller_join(run->tx, &f->tx, joined_at);
+    if (!out->discards) caller_join(run->tx, &f->tx, joined_at);
     if (out->outcome == SCRIPT_WAIT) {
+        run->out->discards = out->discards;
         buf_clear(&run->out->paths);
         buf_put_bytes_raw(&run->out->paths, buf_bytes(&out->paths));
         run->out->until_gone = out->until_gone;

@@ -91,7 +91,13 @@ bool host_find_source(struct lua_host *h, struct tx *t, const struct script_call
 {
     if (!host_name_is_legal(call->recipe)) return false;
     if (source_find(t, call, scratch, source)) return true;
-    return h->beside.find != NULL && h->beside.find(h->beside.ctx, call->recipe, &source->text);
+    if (h->beside.find != NULL && h->beside.find(h->beside.ctx, call->recipe, &source->text))
+        return true;
+    enum grant_supplied which;
+
+    /* An empty recipe stands in for a removed one, so that the server can release its grants. */
+    source->text = BYTES_LIT("return {}");
+    return givers_name_call(t, call, &which);
 }
 
 /* The recipe's own node does not count as read: a waiting call is not woken by a new

@@ -11,6 +11,7 @@ struct recipe_shipped {
 };
 
 extern const struct recipe_shipped RECIPES_SHIPPED[];
+extern const struct recipe_shipped TURNS_SHIPPED[]; /* lua/host/turns.lua */
 extern const struct recipe_shipped TRIAL_SHIPPED[]; /* lua/trial/trial.lua */
 extern const struct recipe_shipped CLIENT_SHIPPED[]; /* lua/client/tidelock.lua */
 

@@ -166,7 +166,8 @@ local KEYS <const> = {
 }
 local FAULTS <const> = { "cancel", "timeout", "close", "expire", "new_leader", "time" }
 local CHECKS <const> = { "lost_wakeup", "late_wakeup", "not_idempotent", "script_error", "leftover",
-                         "outside_writes", "exclusion", "token_order", "release", "stale_token", "dead_session" }
+                         "outside_writes", "exclusion", "token_order", "release", "stale_token", "dead_session",
+                         "order" }
 
 local function keys_of(map)
   local keys <const> = {}
@@ -457,6 +458,7 @@ local TITLES <const> = {
   lost_wakeup = "lost wake-up", late_wakeup = "late wake-up", not_idempotent = "call is not idempotent",
   script_error = "script error", leftover = "leftover node", termination = "no termination",
   invariant = "invariant violated", step = "step failed",
+  order = "served out of order",
   exclusion = "two holders", token_order = "token did not rise", release = "release failed",
   stale_token = "stale token accepted", dead_session = "blocked by a dead session",
 }

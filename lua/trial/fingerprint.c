@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/resolver/wait_probe.h"
+#include "core/tree/grant_record.h"
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
 
@@ -96,11 +97,28 @@ static void add_text(struct fingerprint *p, struct bytes text)
 
 /* --- the cluster --- */
 
+/* Its name is a hash of IDs, which would tell equivalent states apart. */
+static void add_grant_record(struct fingerprint *p, struct bytes cell)
+{
+    struct node n;
+
+    if (cell.ptr == NULL || node_decode(cell, &n) != 0 || n.data.len == 0 ||
+        node_lacks_data(&n))
+        return;
+    add_text(p, n.data);
+    end_record(p);
+}
+
 static void add_node(struct fingerprint *p, struct bytes key, struct bytes cell)
 {
     uint8_t room[NODE_KEY_BYTES_MAX];
     struct node n;
 
+    if (bytes_begin_with(key, BYTES_LIT("n" TREE_GRANTS)) ||
+        bytes_equal(key, BYTES_LIT("n/tidelock\0grants"))) {
+        add_grant_record(p, cell);
+        return;
+    }
     add_text(p, key);
     if (cell.ptr != NULL) {
         CHECK(node_decode(cell, &n) == 0);

@@ -53,11 +53,70 @@ end
 local PATH_ONLY <const> = { "path" }
 
 -- Grants with the same resource exclude each other, and their tokens rise.
-local function resource_of(name, declared, args)
+local function resource_of(name, declared, args, result)
   for _, argument in ipairs(type(declared.exclusive) == "table" and declared.exclusive or PATH_ONLY) do
-    name = name .. " " .. lib.literal(type(args) == "table" and args[argument] or nil)
+    local field <const> = argument:match("^result%.(.*)")
+    if field then
+      name = name .. " " .. lib.literal(args.path) .. " " .. lib.literal(result[field])
+    else
+      name = name .. " " .. lib.literal(args[argument])
+    end
   end
   return name
+end
+
+local function arguments_of(handle)
+  local args <const> = select(2, host.request(handle))
+  return type(args) == "table" and args or NONE
+end
+
+-- A rule covers the calls with one `path`, of all functions that declare the same key.
+local function is_rival(a, b, key)
+  return a.declared[key] and b.declared[key] and a.args.path == b.args.path
+end
+
+-- The server has run these functions with the same arguments, unless the recipe adds defaults to them.
+local function holds(rule, ...)
+  local ran <const>, result <const> = pcall(rule, ...)
+  return ran and result
+end
+
+local function conflict(a, b)
+  return is_rival(a, b, "conflicts") and
+         (holds(a.declared.conflicts, a.args, b.args) or holds(b.declared.conflicts, b.args, a.args))
+end
+
+local function check_capacity(run, grant)
+  local capacity, count = grant.declared.capacity, 1
+  if type(capacity) == "function" then capacity = holds(capacity, grant.args) end
+  for _, other in ipairs(capacity and run.grants.live or NONE) do
+    -- A later grant of the same step may have had a larger capacity.
+    if is_rival(grant, other, "capacity") and other.token <= grant.token and is_held(other) then count = count + 1 end
+  end
+  if type(capacity) == "number" and count > capacity and is_held(grant) then
+    failure(run, "exclusion", "%s makes %d holders, but the declared `capacity` is %s", describe(grant), count,
+            capacity)
+  end
+end
+
+local function precedes(order, a, b)
+  if type(order) == "function" then return holds(order, a.args, b.args) end
+  return holds(function() return (a.args[order] or 0) > (b.args[order] or 0) end)
+end
+
+-- `waiting` has the calls that waited before this step, and still do.
+local function check_order(run, grant, waiting)
+  local declared <const> = grant.declared
+  for _, handle in ipairs(declared.order and waiting or NONE) do
+    local other <const> = { declared = run.spec.grants[host.function_of(handle)], args = arguments_of(handle) }
+    if is_rival(grant, other, "order") and (not declared.conflicts or conflict(grant, other)) and
+       (type(declared.exclusive) ~= "table" or
+        resource_of("", declared, grant.args, NONE) == resource_of("", declared, other.args, NONE)) and
+       precedes(declared.order, other, grant) then
+      failure(run, "order", "%s was given while %s waits, which comes first in the declared `order`", describe(grant),
+              lib.describe_call(handle))
+    end
+  end
 end
 
 local function add_grant(run, grant)
@@ -70,8 +129,12 @@ local function add_grant(run, grant)
     if grant.is_exclusive and other.resource == grant.resource and is_held(other) and is_held(grant) then
       failure(run, "exclusion", "%s and %s are held at once, but the declaration says `exclusive`",
               describe(other), describe(grant))
+    elseif conflict(grant, other) and is_held(other) and is_held(grant) then
+      failure(run, "exclusion", "%s and %s are held at once, but the declared `conflicts` is true for them",
+              describe(other), describe(grant))
     end
   end
+  check_capacity(run, grant)
   if grant.token <= (grants.highest[grant.resource] or 0) then
     failure(run, "token_order", "%s follows a grant with the token %d. A fence would reject the new holder. Create " ..
             "the holder node in the run that returns the grant", describe(grant), grants.highest[grant.resource])
@@ -79,15 +142,16 @@ local function add_grant(run, grant)
   grants.live[#grants.live + 1] = grant
 end
 
-local function see_acquisition(run, handle, name, result)
+local function see_acquisition(run, handle, name, result, waiting)
   if type(result) ~= "table" or not result.release_with then return end
-  local declared <const> = run.spec.grants[name]
+  local declared <const>, args <const> = run.spec.grants[name], arguments_of(handle)
   run.grants.latest = {
     handle = handle, session = host.session_of(handle), holds = 1, is_exclusive = declared.exclusive and true,
-    resource = resource_of(name, declared, (select(2, host.request(handle)))),
+    declared = declared, args = args, resource = resource_of(name, declared, args, result),
     path = result.path, paths = result.paths, token = result.token, release = result.release_with,
   }
   add_grant(run, run.grants.latest)
+  check_order(run, run.grants.latest, waiting)
 end
 
 --- The function and the arguments with which a client library releases the grant.
@@ -129,7 +193,12 @@ local function observe(run)
   local grants <const>, requests <const>, now <const> = run.grants, host.requests(), host.now()
   if grants.seen_requests == requests and grants.seen_at == now and not grants.pending[1] then return end
   grants.seen_requests, grants.seen_at = requests, now
-  local handles <const>, pending <const> = grants.pending, {}
+  local handles <const>, pending <const>, waiting <const> = grants.pending, {}, {}
+  for _, handle in ipairs(handles) do
+    if run.spec.grants[host.function_of(handle)].order and select(2, pcall(host.state, handle)) == "waits" then
+      waiting[#waiting + 1] = handle
+    end
+  end
   for handle = grants.next_request, requests - 1 do
     local name <const>, is_write <const> = host.function_of(handle)
     if run.spec.grants[name] then
@@ -141,7 +210,7 @@ local function observe(run)
   for _, handle in ipairs(handles) do
     local _, state <const>, result <const> = pcall(host.state, handle)
     if state == "waits" then pending[#pending + 1] = handle end
-    if state == "done" then see_acquisition(run, handle, host.function_of(handle), result) end
+    if state == "done" then see_acquisition(run, handle, host.function_of(handle), result, waiting) end
   end
   grants.pending, grants.next_request = pending, requests
   forget_ended(grants)

@@ -186,7 +186,7 @@ end
 function lib.allow_outside_writes(spec)
   spec.always, spec.eventually, spec.finally, spec.keeps, spec.completes = nil, nil, nil, nil, nil
   spec.ignored.exclusion, spec.ignored.token_order, spec.ignored.release = true, true, true
-  spec.ignored.stale_token, spec.ignored.dead_session = true, true
+  spec.ignored.stale_token, spec.ignored.dead_session, spec.ignored.order = true, true, true
   spec.ignored.script_error, spec.ignored.leftover, spec.ignored.not_idempotent = true, true, true
   spec.ignored.late_wakeup, spec.has_outside_writes = true, true
 end

@@ -80,7 +80,8 @@ core/scheduler core/replica core/client/protocol core/jute core/health"
 # The only headers of the resolver that other layers may include.
 resolver_public="core/resolver/resolver.h core/resolver/inspect.h core/resolver/wait_probe.h \
 core/resolver/reachable_members.h core/resolver/txn/background.h core/resolver/txn/rejected_request.h \
-core/resolver/mirrors/mirror_recalls.h core/resolver/triggers/timer_failures.h core/resolver/locks/locks.h"
+core/resolver/mirrors/mirror_recalls.h core/resolver/triggers/timer_failures.h core/resolver/locks/locks.h \
+core/resolver/locks/fields.h"
 . tests/lib/tap.sh
 
 # Prints each #include in a directory that the table does not allow.

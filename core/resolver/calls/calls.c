@@ -194,6 +194,12 @@ bool call_passes(struct resolver *r, const struct parked_call *c, const struct r
     return code == 0;
 }
 
+static void discard_writes(struct resolver *r, const struct parked_call *c)
+{
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    r->calls->own_ops = 0;
+}
+
 /* The run needed a recipe that is being migrated. Its writes are dropped, and the call waits for
  * the end of the migration. */
 static int call_hold(struct resolver *r, struct parked_call *c, const struct request *q)
@@ -266,6 +272,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     case SCRIPT_WAIT:
         c->wants_grant = r->out.is_grant;
         if (!call_has_waited(c)) c->knows_queues = !call_is_built_in(r, q);
+        if (r->out.discards) discard_writes(r, c);
         return call_wait(r, c, r->out.has_cancel);
     case SCRIPT_ERROR:
         CHECK(r->out.code < 0);

@@ -237,13 +237,14 @@ static void grant_drop(struct locks *all, struct known_grant *g)
     idle_enter(all, l);
 }
 
-void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe,
+void locks_adopt(struct resolver *r, struct bytes lock, struct bytes giver,
                  struct bytes node, const struct node *n)
 {
     if (grant_find(r, node) != NULL) return;
     struct known_lock *l = lock_make(r, lock);
+    const struct bytes recipe = bytes_cut(&giver, '.');
 
-    if (l->function_len == 0) lock_set_function(l, bytes_str(recipe), BYTES_LIT(""));
+    if (l->function_len == 0) lock_set_function(l, recipe, giver);
     grant_add(
         r, l,
         &(struct known_grant){

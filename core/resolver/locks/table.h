@@ -89,8 +89,8 @@ void locks_note_result(struct resolver *r, const struct parked_call *c,
                        const struct request *q);
 void locks_note_abandoned(struct resolver *r, const struct parked_call *c);
 void locks_follow(struct resolver *r, struct bytes ops);
-/* Adds a grant that this leader has not made. */
-void locks_adopt(struct resolver *r, struct bytes lock, const char *recipe,
+/* Adds a grant that this leader has not made. `giver` is RECIPE.FUNCTION, RECIPE or empty. */
+void locks_adopt(struct resolver *r, struct bytes lock, struct bytes giver,
                  struct bytes node, const struct node *n);
 
 /* load.c */

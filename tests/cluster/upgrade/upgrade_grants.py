@@ -5,7 +5,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
-from tidelock import Session, begin, rule, run, same  # noqa: E402
+from tidelock import Session, begin, rule, run, same, wait_for  # noqa: E402
 
 begin(300)
 OLD = released()
@@ -67,6 +67,38 @@ def grants_and_their_delays_work_after_a_rollback():
     same(call(session, "rwlock.upgrade", reader)["path"], "/upgraded/writer", "an upgrade")
     for top in "/before", "/after":
         same(rivals_get(top), [False] * len(KINDS), "grants during the delay at " + top)
+
+
+OWN = """return { about = { take = { grant = {} } },
+  take = function(tx, args) return tx:grant(args.path .. "/a/mine", nil, args) end }"""
+
+
+@rule
+def a_users_grants_are_released_and_listed_by_either_release() -> None:
+    def take(path: str, **more: int) -> dict:
+        return call(session, "own.take", {"path": path, **more})
+
+    def release(grant: dict) -> None:
+        same(call(session, grant["release_with"], grant), {"released": True}, grant["path"])
+
+    def records() -> list:
+        return session.insist("children", "/tidelock/grants")["children"]
+
+    restart(OLD)
+    session.write("create", "/tidelock/recipes/own", OWN, parents=True)
+    old = take("/own/old")
+    restart(NEW)
+    release(old)
+    released_by_old, kept = take("/own/released"), take("/own/kept", delay=0)
+    restart(OLD)
+    release(released_by_old)
+    restart(NEW)
+    wait_for(lambda: session.insist("lock.list")["complete"], "the list is complete")
+    same([(lock["path"], lock["recipe"], [holder["token"] for holder in lock["holders"]])
+          for lock in session.insist("lock.list")["locks"] if lock["path"].startswith("/own")],
+         [("/own/kept", "own", [kept["token"]])], "the list")
+    release(kept)
+    same(records(), [], "the records")
 
 
 run()
