@@ -55,4 +55,20 @@ result $? "generated steps run beside written ones" "$dir/out"
 echo 'explore("shared", { ignore = { "exclusion", "token_order" } })' > "$tests"
 explores 0 "ok shared" && ! grep -q "generated steps" "$dir/out"
 result $? "an exploration without steps replaces the automatic one" "$dir/out"
+
+# breaks EXAMPLE FAILURE EDIT: the example's own exploration, if any, supplies the arguments.
+breaks() {
+    copy=$dir/$1.lua
+    cp "examples/recipes/$1_test.lua" "$dir"
+    sed "$3" "examples/recipes/$1.lua" > "$copy"
+    explores 1 ": $2 after "
+    result $? "the declaration of $1 reveals: $2" "$dir/out"
+}
+
+no_turn='{ args.path .. "/holders/" .. tx.id }'
+breaks ranges "two holders" "s|= tx:take_turn(args.path)|= table.unpack(args.shared and $no_turn or { tx:take_turn(args.path) })|"
+breaks reboot "two holders" 's|tx:take_turn(args.path)|tx:take_turn(args.path, args.path .. "/" .. args.rack)|
+    s|tx:grant(holder)|tx:grant(args.path .. "/" .. args.rack)|'
+breaks pool "two holders" 's|grant.device = device|grant.device = "0001"|'
+breaks zoned "served out of order" 's|= tx:take_turn(args.path, leader)|= not tx:exists(leader), tx:exists(leader) and tx:wait(leader)|'
 finish
