@@ -15,7 +15,8 @@ const (
 // PutRecipes stores the recipes in the root of a directory in one transaction, waits for their data
 // migrations, and returns the names of those that have changed. Pass os.DirFS(path), or use fs.Sub
 // for an embed.FS. Tests and unchanged recipes are skipped, so a program can call it at every
-// start. The files of an older release replace nothing. A failed migration is undone and reported as [ErrRefused].
+// start. It fails with [ErrRefused] if a migration fails, or with the code "replaced" if the files
+// are those of an earlier deployment.
 func (c *Client) PutRecipes(ctx context.Context, directory fs.FS) ([]string, error) {
 	files, err := readRecipes(directory)
 	if err != nil {
@@ -24,12 +25,6 @@ func (c *Client) PutRecipes(ctx context.Context, directory fs.FS) ([]string, err
 	stored, err := c.storeRecipes(ctx, files)
 	for attempt := 1; attempt < putAttempts && mayBeRace(err); attempt++ {
 		stored, err = c.storeRecipes(ctx, files)
-	}
-	if Code(err) == "replaced" {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.log(Logger.Warn, "recipes_kept", "cause", err.Error())
-		return nil, nil
 	}
 	if err == nil && len(stored) > 0 {
 		_, err = c.awaitPlan(ctx, files, true)
@@ -43,7 +38,7 @@ func (c *Client) PutRecipes(ctx context.Context, directory fs.FS) ([]string, err
 // mayBeRace reports whether another instance of the program may be storing the same files.
 func mayBeRace(err error) bool {
 	name := Name(err)
-	return name == "bad_version" || name == "node_exists" || name == "no_node" || name == "refused" && Code(err) != "replaced"
+	return name == "bad_version" || name == "node_exists" || name == "no_node" || name == "refused"
 }
 
 // readRecipes returns pairs of a name and a source.

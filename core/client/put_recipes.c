@@ -160,26 +160,11 @@ static int store_changes(const struct put_directory *d, size_t *changed)
     return code;
 }
 
-/* The servers have found that the files are those of an older release. */
-static bool is_replaced(int code)
-{
-    return code == ERR_REFUSED && strcmp(tl_recipe_code(), "replaced") == 0;
-}
-
-static void log_kept(tl_client *c)
-{
-    client_lock(c);
-    log_event(c, (tl_log_event){ .level = TL_LOG_WARNING,
-                                 .event = "recipes_kept",
-                                 .cause = tl_message() });
-    client_unlock(c);
-}
-
 /* Another instance of the program may be storing the same files. */
 static bool may_be_a_race(int code)
 {
     return code == ERR_BAD_VERSION || code == ERR_NODE_EXISTS || code == ERR_NO_NODE ||
-           (code == ERR_REFUSED && !is_replaced(code));
+           code == ERR_REFUSED;
 }
 
 static int deploy(const struct put_directory *d, size_t *stored)
@@ -190,10 +175,6 @@ static int deploy(const struct put_directory *d, size_t *stored)
 
     for (int attempt = 1; attempt < PUT_ATTEMPTS && may_be_a_race(code); attempt++) {
         code = store_changes(d, &changed);
-    }
-    if (is_replaced(code)) {
-        log_kept(d->client);
-        return 0;
     }
     if (code == 0 && changed > 0) code = await_plan(d, true, &plan, &len);
     tl_free(plan);

@@ -45,10 +45,6 @@ async function putRecipes (core, directory, options) {
     try {
       await write(core, 'multi', [ops], limits())
     } catch (error) {
-      if (error?.reason === 'replaced') { // these files are those of an older release
-        core.log('warning', 'recipes_kept', { cause: error.message })
-        return []
-      }
       if (!RACES.includes(error?.code) || attempt === ATTEMPTS) throw error
       continue
     }

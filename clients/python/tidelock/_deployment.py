@@ -1,7 +1,6 @@
 """Stores a directory of recipes, by the algorithm in clients/WRITING.md."""
 from __future__ import annotations
 
-import logging
 import os
 from pathlib import Path
 from typing import Any, Callable, List, Optional, Tuple, Union
@@ -10,7 +9,7 @@ from . import _operations as ops
 from ._core.timers import clock
 from ._core.request import Guards
 from ._operations import Operation
-from .errors import Error, Refused, make_error
+from .errors import Error, make_error
 
 Directory = Union[str, "os.PathLike[str]"]
 
@@ -50,9 +49,6 @@ class Deployment:
             yield ops.write_request("multi", (plan["ops"],), {}, self._guard(),
                                     None if self._until is None else self._until - clock())
         except Error as error:
-            if isinstance(error, Refused) and error.code == "replaced":
-                self._log(logging.WARNING, "recipes_kept", cause=str(error))
-                return []  # these files are those of an older release
             if error.name not in _RACES or self._attempts == _ATTEMPTS:
                 raise
             return None

@@ -88,7 +88,8 @@ int replaced_sources_check(struct resolver *r, const struct request *q, struct b
     buf_printf(
         why,
         "nothing was stored, because this source of the recipe %.*s has been replaced "
-        "before. To go back to it on purpose, deploy it with `tidelock recipe put`",
+        "before. To go back to it on purpose, change a comment in it, or deploy it with "
+        "`tidelock recipe put`",
         (int) name.len, (const char *) name.ptr);
     if (!has_new) buf_put_bytes_raw(details, BYTES_LIT(REPLACED_DETAILS));
     return ERR_REFUSED;

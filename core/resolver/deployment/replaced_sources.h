@@ -12,7 +12,7 @@ struct request;
 struct resolver;
 
 /* Returns 0, or ERR_REFUSED with its text in `why`. If the request has no new source either, it comes
- * from an older release, and `details` gets the code "replaced", with which libraries carry on. */
+ * from an older or a reverted release, and `details` gets the code "replaced". */
 int replaced_sources_check(struct resolver *r, const struct request *q, struct buf *why,
                            struct buf *details);
 

@@ -80,20 +80,23 @@ def a_directory_of_recipes_is_stored_with_one_call(s: Context) -> None:
 
 
 @rule
-def an_older_release_keeps_the_newer_recipes(s: Context) -> None:
-    """If the `multi` fails with the recipe code `replaced`, log `recipes_kept`, and succeed with no
-    changes. The extension of a file may be in capitals."""
+def an_earlier_source_is_refused(s: Context) -> None:
+    """A program must not run with other recipes than its own unnoticed, nor downgrade them.
+    The extension of a file may be in capitals."""
     directory = Path(s.enter_context(tempfile.TemporaryDirectory()))
     name = s.path[1:].replace("-", "_")
 
-    def put(version: int) -> int:
+    def directory_with(version: int) -> Path:
         source = "return { f = function() return %d end }" % version
         (directory / (name + ".LUA")).write_text(source)
-        return s.driver.do("put_recipes", str(directory))
+        return directory
 
-    s.connect(log=True)
-    same([put(1), put(2), put(1)], [1, 1, 0], "the numbers of changed recipes")
-    s.expect_event("log", "recipes_kept")
+    def put(version: int) -> int:
+        return s.driver.do("put_recipes", str(directory_with(version)))
+
+    s.connect()
+    same([put(1), put(2)], [1, 1], "the numbers of changed recipes")
+    assert "replaced" in s.driver.fails("refused", "put_recipes", str(directory_with(1))).text
     same(s.other.insist("query", name + ".f", None)["value"], 2, "the stored version")
     (directory / (name + "_new.lua")).write_text("return { f = function() end }")
     error = s.driver.fails("refused", "put_recipes", str(directory))

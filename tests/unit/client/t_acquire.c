@@ -7,13 +7,6 @@
 #include "tests/lib/tap.h"
 
 static tl_client *c;
-static int kept_warnings;
-
-static void on_log(void *ctx, const tl_log_event *e)
-{
-    (void) ctx;
-    kept_warnings += strcmp(e->event, "recipes_kept") == 0;
-}
 
 static void begin(void)
 {
@@ -27,7 +20,7 @@ static void begin(void)
         "    tx:delete(args.path)\n"
         "  end }";
 
-    IS(tl_connect(&(tl_options){ .servers = "local:", .on_log = on_log }, &c), TL_OK);
+    IS(tl_connect(&(tl_options){ .servers = "local:" }, &c), TL_OK);
     IS(tl_create(c, "/tidelock/recipes/my", source, strlen(source), TL_PARENTS, NULL, NULL,
                  NULL),
        TL_OK);
@@ -199,7 +192,7 @@ static int64_t price(void)
     return number;
 }
 
-static void an_older_release_starts_and_keeps_the_newer_recipes(void)
+static void an_earlier_source_is_refused(void)
 {
     char directory[1024];
     size_t stored;
@@ -212,9 +205,8 @@ static void an_older_release_starts_and_keeps_the_newer_recipes(void)
         IS(stored, 1);
     }
     write_recipe(directory, "price.LUA", 1);
-    IS(tl_put_recipes(c, directory, &stored), TL_OK);
-    IS(stored, 0);
-    IS(kept_warnings, 1);
+    IS(tl_put_recipes(c, directory, &stored), TL_REFUSED);
+    STR(tl_recipe_code(), "replaced");
     write_recipe(directory, "new.lua", 1);
     IS(tl_put_recipes(c, directory, &stored), TL_REFUSED);
     IS(price(), 3);
@@ -232,6 +224,6 @@ int main(void)
     TEST(a_commit_needs_a_grant_of_this_client);
     TEST(a_commit_reports_its_transaction_even_if_the_release_is_rejected);
     TEST(a_commit_ends_once_if_it_is_cancelled_or_the_client_closes);
-    TEST(an_older_release_starts_and_keeps_the_newer_recipes);
+    TEST(an_earlier_source_is_refused);
     return tap_done();
 }

@@ -48,10 +48,6 @@ final class Deployment {
             try {
                 client.write("multi", List.of(plan.get("ops")));
             } catch (TidelockException e) {
-                if (e instanceof TidelockException.Refused refused && "replaced".equals(refused.code())) {
-                    log.event(System.Logger.Level.WARNING, "recipes_kept", "cause", e.getMessage());
-                    return List.of(); // these files are those of an older release
-                }
                 if (!RACES.contains(e.name) || attempt == ATTEMPTS) {
                     throw e;
                 }
