@@ -310,6 +310,7 @@ static int read_wants(struct reader *reader, struct request *r, uint32_t *others
         r->names_reserved |= path_is_reserved(w.kind == WANT_COPY ? w.to : w.path);
     }
     if (*others > MULTI_OPS_MAX && r->fence.session == 0) return ERR_TOO_LARGE;
+    r->expects_grant = separators >= GUARD_EXPECTS_GRANT;
     r->wants_count = (uint32_t)count;
     r->wants = bytes_of(first, (size_t)(reader->at - first));
     return 0;

@@ -127,6 +127,7 @@ struct request {
     uint32_t wants_count;
     struct bytes wants;                  /* WRITE, CALL: encoded; see want_next() */
     uint32_t conditions_count;           /* set by decoding a CALL: its wants before GUARD_HOLDING */
+    bool expects_grant;                  /* set by decoding a CALL: it has GUARD_EXPECTS_GRANT */
     struct bytes first_path;             /* set by decoding: of the first want that is no guard */
     bool names_reserved;                 /* set by decoding: a want targets a path in /tidelock */
     bool restores;                       /* set by decoding: there is a WANT_RESTORE */
@@ -152,13 +153,14 @@ void want_encode(struct buf *out, const struct want *w); /* appends; for request
 /* Reads the next want of a reader over request.wants; ERR_BAD_MESSAGE. */
 int want_next(struct reader *r, struct want *w);
 
-/* The guards of a CALL are in up to four sections, in this order. Each begins after a *separator*, the
+/* The guards of a CALL are in up to five sections, in this order. Each begins after a *separator*, the
  * guard ["/", 0], which always passes. To release 0.5.0, all of them are conditions. */
 enum guard_role {
     GUARD_CONDITION,
     GUARD_HELD_CONDITION, /* also counts as GUARD_HOLDING; a client writes this separator itself */
     GUARD_HOLDING,        /* the option `holding` */
     GUARD_FENCE,          /* the option `fence` */
+    GUARD_EXPECTS_GRANT,  /* the option `grant`; this section is empty */
 };
 bool want_is_separator(const struct want *w);
 

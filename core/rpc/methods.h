@@ -370,12 +370,14 @@ enum method_needs {
       "the values `watch` and `number` from that notification. The server handles this " \
       "request immediately, without waiting for earlier requests. The request succeeds "   \
       "even if the values match no such notification.") \
-    M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u) V(holding, g), \
+    M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u) V(holding, g) V(grant, b), \
       "{value, zxid}", \
       "Runs a recipe function, such as `lock.acquire`, as one transaction. The function may " \
       "wait, for example until a lock is free. The option `timeout_ms` limits the waiting " \
       "time. If the option is omitted or 0, there is no limit. The result's field `value` is " \
       "the function's return value.\n\n" \
+      "With `grant`, a result other than nil or a grant fails with `bad_params`, and writes " \
+      "nothing. " \
       "The option `holding` names the grants that the caller keeps while it waits. Only such a " \
       "call can fail with `deadlock`. A grant that has already ended is ignored, and one that " \
       "is lost during the wait fails the call with `guard_failed`, except around a change of " \

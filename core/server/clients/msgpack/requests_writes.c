@@ -116,6 +116,8 @@ int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write
         code = put_guards(q, v, &v->CALL.holding, GUARD_HOLDING, r, j);
     if (code == 0) code = put_guards(q, v, &o->fence, GUARD_FENCE, r, j);
     q->grants_count = r->wants_count - conditions;
+    if (r->kind == REQUEST_CALL && v->CALL.grant.number != 0)
+        begin_section(q, r, GUARD_EXPECTS_GRANT);
     j->guards = r->wants_count;
     return code;
 }
