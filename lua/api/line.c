@@ -535,8 +535,8 @@ static int push_turn_options(lua_State *L)
 
     if (top - has_options < AT_FIRST_NODE || top - AT_FIRST_NODE >= TX_WAIT_PATHS_MAX) {
         fault_raise(L, ERR_BAD_PARAMS,
-                    "tx:take_turn: pass the queue's path and 1 to %d nodes, or declare in "
-                    "`grant` who excludes whom",
+                    "tx:take_turn: pass the queue's path and 1 to %d nodes, or declare "
+                    "`capacity` or `conflicts` in `grant`",
                     TX_WAIT_PATHS_MAX - 1);
     }
     if (!has_options) {

@@ -167,6 +167,9 @@ return function(rule, args, tx, path, ...)
     error("tx:take_turn: a declared rule excludes `data`, and `any_of` excludes nodes and `conflicts`", 0)
   end
   local claim <const> = claim_of(rule, args or NONE)
+  -- A claim that makes the rule raise must fail its own call, and not all later ones.
+  if rule.conflicts then rule.conflicts(claim, claim) end
+  if rule.order then precedes(rule.order, claim, type(rule.order) == "function" and claim or NONE) end
   local ahead <const> = find_ahead(tx, rule, path, claim)
   local won, awaited, name = nil, { ahead }, nil
   if not ahead and nodes[1] then

@@ -225,6 +225,15 @@ test("`any_of` takes the first free name of a list", function(t)
   t:ok(ann:start("r.f", L):waits())
 end)
 
+test("arguments for which the rule raises fail their own call only", function(t)
+  local ann <const> = t:session()
+  for path, rule in pairs { ["/a"] = "conflicts", ["/b"] = "order" } do
+    t:put("r", with_rule(rule .. " = function(a, b) return a.rank < b.rank end"))
+    t:refused(ann:start("r.f", { path = path }), "script_failed")
+    t:ok(ann:call("r.f", { path = path, rank = 1 }))
+  end
+end)
+
 test("a rule is validated, and its functions are described as true", function(t)
   for _, rule in ipairs { "conflicts = true", "capacity = 0", 'capacity = "rank"', 'order = "rnak"', "order = 1" } do
     local stored <const>, why <const> = pcall(t.put, t, "r", with_rule(rule))
