@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import logging
 import sys
 import traceback
@@ -22,7 +23,8 @@ def log_later(schedule: Callable[[Callable[[], None]], object], level: int, even
     if logger.isEnabledFor(level) and logger.hasHandlers():
         schedule(log)
     elif error and logger.isEnabledFor(level):
-        schedule(lambda: _print_failure(f"{fields['operation']} {fields['path']}", error))
+        subject = f"{fields['operation']} {fields['path']}"
+        schedule(functools.partial(_print_failure, subject, error))
 
 
 def _print_failure(subject: str, error: BaseException) -> None:

@@ -221,8 +221,9 @@ class Engine:
 
     # --- called by the other parts ---
 
-    def log(self, level: int, event: str, **fields: Any) -> None:
-        self.emit(level, event, {"server": self.link.address, **fields})
+    def log(self, level: int, event: str, error: Optional[BaseException] = None,
+            **fields: Any) -> None:
+        self.emit(level, event, {"server": self.link.address, **fields}, error)
 
     def log_retry(self, request: Request, error: Error, pause: float) -> None:
         operation, path = request.subject()

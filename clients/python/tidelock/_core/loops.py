@@ -63,6 +63,5 @@ class Loop:
     def report(self, operation: str, cause: str, pause: float,
                error: Optional[BaseException]) -> None:
         """`error` is the exception of the application's task, which is never left unreported."""
-        self.engine.emit(logging.WARNING, "retrying", {
-            "server": self.engine.link.address, "operation": operation, "path": self.status.path,
-            "cause": cause, "delay_ms": round(pause * 1000)}, error)
+        self.engine.log(logging.WARNING, "retrying", error, operation=operation,
+                        path=self.status.path, cause=cause, delay_ms=round(pause * 1000))
