@@ -1,4 +1,5 @@
 /* queue_items.c -- the tracked items of the recipe "queue": IDs, delays, leases, dead letters. */
+#include <stddef.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
@@ -53,18 +54,21 @@ int tl_queue_add_as(tl_client *c, const char *path, const void *data, size_t len
     struct client_call call;
     bool is_new;
 
-    if (o->size != sizeof *o) {
+    if (o->size != sizeof *o && o->size != offsetof(tl_item_options, again)) {
         return client_fail(ERR_BAD_OPTION, "options.size must be sizeof(tl_item_options)");
     }
+    const bool again = o->size == sizeof *o && o->again;
+
     call_recipe(&call, c, METHOD_CALL, "queue.add", path,
                 1u + (priority != -1) + (o->id != NULL) + (o->delay_ms != 0) +
-                    (o->max_attempts != 0));
+                    (o->max_attempts != 0) + again);
     call_member_bytes(&call, "value", data, len);
     put_text(&call, "id", o->id);
     if (priority != -1) pack_int(call_member(&call, "priority"), priority);
     if (o->delay_ms != 0) pack_uint(call_member(&call, "delay"), o->delay_ms);
     if (o->max_attempts != 0)
         pack_uint(call_member(&call, "max_attempts"), o->max_attempts);
+    if (again) pack_bool(call_member(&call, "again"), true);
     call_guard(&call, guard);
     const int code = wait_for_flags(&call, NULL, NULL, "added", &is_new);
 
@@ -136,8 +140,8 @@ int tl_queue_extend(tl_client *c, const tl_lock *claim)
 }
 
 /* Unlike a release, this call can be rejected, so the claim counts as held until it succeeds. */
-int tl_queue_retry(tl_client *c, const tl_lock *claim, uint64_t delay_ms, const char *error,
-                   bool *dead)
+static int fail_attempt(tl_client *c, const tl_lock *claim, const uint64_t *delay_ms,
+                        const char *error, bool *dead)
 {
     CLIENT_RETAINED(c);
     struct client_call call;
@@ -145,12 +149,24 @@ int tl_queue_retry(tl_client *c, const tl_lock *claim, uint64_t delay_ms, const 
     call_recipe(&call, c, METHOD_CALL, QUEUE_RETRY.name, claim->path, 2u + (error != NULL));
     call_grant(&call, &QUEUE_RETRY);
     pack_uint(call_member(&call, "token"), claim->token);
-    pack_uint(call_member(&call, "delay"), delay_ms);
+    if (delay_ms != NULL) pack_uint(call_member(&call, "delay"), *delay_ms);
+    if (delay_ms == NULL) pack_bool(call_member(&call, "give_up"), true);
     put_text(&call, "error", error);
     const int code = wait_for_flags(&call, "returned", QUEUE_DONE.failure, "dead", dead);
 
     if (code == 0) grant_mark_releasing(c, claim);
     return code;
+}
+
+int tl_queue_retry(tl_client *c, const tl_lock *claim, uint64_t delay_ms, const char *error,
+                   bool *dead)
+{
+    return fail_attempt(c, claim, &delay_ms, error, dead);
+}
+
+int tl_queue_give_up(tl_client *c, const tl_lock *claim, const char *error)
+{
+    return fail_attempt(c, claim, NULL, error, NULL);
 }
 
 /* --- dead letters --- */

@@ -607,6 +607,7 @@ typedef struct tl_item_options {
     const char *id;        /* while an item with this ID is in the queue, nothing is added */
     uint64_t delay_ms;     /* before the first delivery */
     uint64_t max_attempts; /* failed deliveries after which it is a dead letter; 0: no limit */
+    bool again;            /* with `id`: replace a waiting item's data, or run after a running item */
 } tl_item_options;
 
 /* One tl_free() frees an item, or an array of items, with its strings. */
@@ -632,6 +633,8 @@ int tl_queue_extend(tl_client *c, const tl_lock *claim);
  * letter (`*dead`). `error` and `dead` may be NULL. TL_NO_NODE: the claim had ended. */
 int tl_queue_retry(tl_client *c, const tl_lock *claim, uint64_t delay_ms, const char *error,
                    bool *dead);
+/* The same, but the item always becomes a dead letter. */
+int tl_queue_give_up(tl_client *c, const tl_lock *claim, const char *error);
 /* All dead letters whose IDs follow `after` (NULL: from the first). *more is always false. */
 int tl_queue_dead(tl_client *c, const char *path, const char *after, tl_item **items,
                   size_t *count, bool *more);

@@ -557,6 +557,11 @@ static int run_retry(struct command *m)
     return code;
 }
 
+static int run_give_up(struct command *m)
+{
+    return tl_queue_give_up(client, &grant_find(text(m, 0))->lock, text(m, 1));
+}
+
 static int run_heartbeat(struct command *m)
 {
     return tl_registry_heartbeat(client, &grant_find(text(m, 0))->lock);
@@ -590,7 +595,8 @@ static int run_queue_add_once(struct command *m)
     const tl_item_options how = { .size = sizeof how,
                                   .id = text(m, 1),
                                   .delay_ms = option(m->args[3], "delay_ms"),
-                                  .max_attempts = option(m->args[3], "max_attempts") };
+                                  .max_attempts = option(m->args[3], "max_attempts"),
+                                  .again = member_of(m->args[3], "again") != NULL };
     bool added = false;
     const int code = tl_queue_add_as(client, text(m, 0), text(m, 2), length(m, 2), -1, &how,
                                      NULL, &added);
@@ -764,6 +770,7 @@ static const struct {
     COMMAND(field),
     COMMAND(extend),
     COMMAND(retry),
+    COMMAND(give_up),
     COMMAND(heartbeat),
     COMMAND(queue_add_once),
     COMMAND(queue_dead),

@@ -137,6 +137,21 @@ def a_failing_item_becomes_a_dead_letter(s: Context) -> None:
 
 
 @rule
+def a_running_id_is_queued_again_and_a_claim_gives_up(s: Context) -> None:
+    """Pass `again` to `queue.add`, and `give_up` to `queue.retry`."""
+    s.connect()
+    add_once(s, "job")
+    claim(s, "claim")
+    same(s.driver.do("queue_add_once", s.at("queue"), "job", b"newer",
+                     {"delay_ms": 0, "max_attempts": 9, "again": True}), True, "`added`")
+    s.driver.do("done", "claim")
+    same(claim(s, "next")[2], b"newer", "the second run")
+    s.driver.do("give_up", "next", "hopeless")
+    same(s.driver.do("queue_dead", s.at("queue")), [["job", b"newer", 1, "hopeless"]],
+         "the dead letters")
+
+
+@rule
 def a_stale_claim_cannot_be_acknowledged(s: Context) -> None:
     """Pass `lease` to `queue.claim`. `extend`, `retry` and `done` fail if their result is false,
     also before the notification of the loss has arrived."""
