@@ -72,7 +72,7 @@ class TaskWorker(_Worker[object]):
                 doomed = set(self.slots)
 
     def _start_slot(self) -> None:
-        slot = self.context.run(self.driver.loop.create_task, self._slot())
+        slot = self.context.run(lambda: self.driver.loop.create_task(self._slot()))
         self.slots.add(slot)
         slot.add_done_callback(self._slot_ended)
 

@@ -109,7 +109,7 @@ class _Worker(Generic[S]):
         """Runs inside the engine, so a handler that blocks its thread cannot delay it."""
         now, period = clock(), self.args.get("lease", math.inf) / 1000 / EXTENSIONS_PER_LEASE
         for hold, (deadline, slot) in self.running.copy().items():
-            if deadline <= now and self.running.pop(hold, None):
+            if deadline <= now and self.running.pop(hold, None) is not None:
                 self._abandon(hold)
                 self.replace_slot(slot)
             elif now >= self.extend_at and hold.lease:
@@ -224,7 +224,7 @@ class ThreadWorker(_Worker[threading.Event]):
                 try:
                     result = self.handler(claim)
                 finally:
-                    has_slot = bool(self.running.pop(claim._hold, None))
+                    has_slot = self.running.pop(claim._hold, None) is not None
             except BaseException as error:
                 if has_slot and not isinstance(error, Exception):  # such as sys.exit()
                     raise

@@ -596,7 +596,8 @@ static int run_queue_add_once(struct command *m)
                                   .id = text(m, 1),
                                   .delay_ms = option(m->args[3], "delay_ms"),
                                   .max_attempts = option(m->args[3], "max_attempts"),
-                                  .again = member_of(m->args[3], "again") != NULL };
+                                  .again = member_of(m->args[3], "again").type ==
+                                           MSGPACK_OBJECT_BOOLEAN };
     bool added = false;
     const int code = tl_queue_add_as(client, text(m, 0), text(m, 2), length(m, 2), -1, &how,
                                      NULL, &added);

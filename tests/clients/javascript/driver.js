@@ -156,9 +156,9 @@ const commands = {
       await body.run(term)
     }, { signal })
   },
-  work: ({ signal }, path, { concurrency, lease_ms: lease, retry_delay_ms: retryDelay, timeout_ms: timeout, max_attempts: maxAttempts }) =>
+  work: ({ signal }, path, { concurrency, lease_ms: lease, retry_delay_ms: retryDelay, ...o }) =>
     client.queue(path).work(claim => new Body(Number(claim.data)).run(claim),
-      { concurrency, lease, retryDelay, timeout, maxAttempts, signal }),
+      { concurrency, lease, retryDelay, timeout: o.timeout_ms, maxAttempts: o.max_attempts, signal }),
   partitions: ({ signal }, path, { count }) => client.runPartitions(path, count, partition => {
     grants.set(`partition-${partition.number}`, partition)
     return new Body(partition.number).run(partition)

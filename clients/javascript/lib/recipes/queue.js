@@ -148,9 +148,11 @@ class Queue {
   claim (options) { return this.#claim(options, false) }
 
   async #claim (allOptions, isWrite) {
-    const [{ maxAttempts, ...args }, options] = splitOptions({ path: this.#fullPath }, allOptions, ['try', 'lease', 'maxAttempts'])
+    const names = ['try', 'lease', 'maxAttempts']
+    const [{ maxAttempts, ...others }, options] = splitOptions({ path: this.#fullPath }, allOptions, names)
+    const args = { ...others, max_attempts: maxAttempts }
     const sent = now()
-    const claim = await acquire(this.#client, 'queue.claim', { ...args, max_attempts: maxAttempts }, options, { Class: Claim, isWrite })
+    const claim = await acquire(this.#client, 'queue.claim', args, options, { Class: Claim, isWrite })
     const lease = Number(args.lease)
     if (claim && lease) claim[startLease](lease, now() - sent > lease / LEASE_WAIT_SHARE ? now() : sent)
     return claim

@@ -32,7 +32,7 @@ class Worker {
     checkWork(handler)
     checkWellFormed(queue.path)
     if (Object.keys(unknown).length > 0) {
-      throw createError('bad_option', 'a worker accepts only the options concurrency, lease, maxAttempts, retryDelay, timeout and signal')
+      throw createError('bad_option', 'a worker accepts only concurrency, lease, maxAttempts, retryDelay, timeout and signal')
     }
     if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
       throw createError('bad_params', 'the option `concurrency` must be an integer of 1 or more')
