@@ -112,7 +112,8 @@ int tx_object_grant(lua_State *L)
 
     tx_charge_writes(L, run, 1);
     tx_charge_ancestors(L, path);
-    delays_enforce(L, run, path);
+    /* A built-in recipe has looked the delay up already. */
+    if (!run->is_built_in) delays_enforce(L, run, path);
     const int err = tx_create_as(run->tx, path, data, &how, &run->name);
 
     if (err == ERR_SESSION_EXPIRED) tx_raise_no_session(L, AT_PATH);
