@@ -6,7 +6,7 @@ import (
 )
 
 // grantKind has what is particular to the grants of one function. The zero value suits every declared
-// grant. The built-in methods fill it in, because a server of release 0.4.0 has no declarations.
+// grant. The built-in methods fill it in.
 type grantKind struct {
 	release   ending // the result names the function unless it is set here
 	remaining string // the function that reads the remaining time; FUNCTION._remaining by default

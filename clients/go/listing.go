@@ -15,21 +15,15 @@ func readPages(path string, read pageReader) ([]Map, error) {
 			return pages, err
 		}
 	}
-	return nil, newError("busy", "the children of %s kept changing during the listing: retry, and upgrade servers older than 0.5.0", path)
+	return nil, newError("busy", "the snapshot for the listing of %s ended too often: retry", path)
 }
 
-// tryPages returns nil if the listing must start again. A 0.4.0 server has no snapshots, so only the
-// parent's pzxid shows a change.
+// tryPages returns nil if the listing must start again.
 func tryPages(read pageReader) ([]Map, error) {
 	first, err := read(nil, Map{})
 	pages := []Map{first}
 	for page := first; err == nil && (page["more"] == true || asMap(page["value"])["more"] == true); pages = append(pages, page) {
-		options := Map{}
-		if first["snapshot"] != nil {
-			options["snapshot"] = first["snapshot"]
-		}
-		page, err = read(page, options)
-		if Name(err) == "bad_option" || err == nil && asMap(page["stat"])["pzxid"] != asMap(first["stat"])["pzxid"] {
+		if page, err = read(page, Map{"snapshot": first["snapshot"]}); Name(err) == "bad_option" {
 			return nil, nil
 		}
 	}

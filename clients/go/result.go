@@ -88,7 +88,7 @@ func (d *decoder) resultMember(r *decodedResult, key string) error {
 	case key == "data" && msgpcode.IsBin(code):
 		r.data, err = d.bytes()
 	case key == "stat" && code != msgpcode.Nil:
-		r.hasStat, err = true, d.stat(&r.stat, isMap(code))
+		r.hasStat, err = true, d.stat(&r.stat)
 	case key == "zxid" && isInteger(code):
 		r.hasZxid = true
 		r.zxid, err = d.DecodeInt64()
@@ -100,15 +100,8 @@ func (d *decoder) resultMember(r *decodedResult, key string) error {
 	return err
 }
 
-// stat reads a packed stat, or the map that a 0.4.0 server sends instead.
-func (d *decoder) stat(s *nodeStat, named bool) error {
-	if named {
-		members, err := d.entries(decodeDepthMax)
-		for i, name := range statFields {
-			s[i] = asInt(members[name])
-		}
-		return err
-	}
+// stat reads a packed stat.
+func (d *decoder) stat(s *nodeStat) error {
 	length, err := d.DecodeArrayLen()
 	for i := 0; err == nil && i < length && i < len(s); i++ {
 		s[i], err = d.DecodeInt64()

@@ -63,7 +63,7 @@ static const char introduction_end[] =
     "\n"
     "With the option `packed_stat` of `hello`, the field `stat` of a result is instead an array\n"
     "of the values in that order, which is cheaper to decode. The stats in the lists of `multi`\n"
-    "and `tree` remain maps. A 0.4.0 server ignores the option, so accept both forms.\n"
+    "and `tree` remain maps.\n"
     "\n"
     "## Writes\n"
     "\n"

@@ -1,7 +1,4 @@
-/**
- * What is particular to the built-in recipes. The rest of the package gets it as parameters.
- * A server of release 0.4.0 does not declare grants, so their release functions are listed here too.
- */
+/** What is particular to the built-in recipes. The rest of the package gets it as parameters. */
 'use strict'
 
 /** How to treat the grants of one function. These defaults are those of a declared grant. */

@@ -98,9 +98,8 @@ function unpack (data, at = 0) {
   return [decode(bytes, at, extent)[0], extent.end]
 }
 
-/** Gives the fields of a packed stat their names. A 0.4.0 server sends the map itself. */
+/** Gives the fields of a packed stat their names. */
 function statOf (stat) {
-  if (!Array.isArray(stat)) return stat
   const [
     czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, ephemeralOwner, dataLength, numChildren, ttl, container
   ] = stat

@@ -1,7 +1,4 @@
-"""What is particular to the built-in recipes. The engine gets it as parameters of its requests.
-
-A server of release 0.4.0 does not declare grants, so their release functions are listed here too.
-"""
+"""What is particular to the built-in recipes. The engine gets it as parameters of its requests."""
 from __future__ import annotations
 
 from typing import Any, Dict, Optional

@@ -55,7 +55,7 @@ final class Decoder {
         return in.getNextFormat().getValueType() == type;
     }
 
-    /** Reads a packed stat, or the map that a 0.4.0 server sends instead. */
+    /** Reads a packed stat, or the nil of a missing node. */
     private Object stat() throws IOException {
         if (!nextIs(ValueType.ARRAY)) {
             return read();

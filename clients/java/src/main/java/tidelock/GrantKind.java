@@ -4,8 +4,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What is particular to the grants of one function. The built-in methods name their functions here, because a server
- * of release 0.4.0 has no declarations.
+ * What is particular to the grants of one function.
  *
  * @param release null if the result names it
  * @param remaining the function that reads the remaining time, or null for FUNCTION._remaining

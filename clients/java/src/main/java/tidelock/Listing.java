@@ -3,7 +3,6 @@ package tidelock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.BiFunction;
 
 /** Reads all pages of a listing, which show one moment. The client's timeout applies to all of them together. */
@@ -58,11 +57,9 @@ final class Listing {
                 return pages;
             }
         }
-        throw TidelockException.of("busy", "the children of " + path
-                + " kept changing during the listing: retry, and upgrade servers older than 0.5.0");
+        throw TidelockException.of("busy", "the snapshot for the listing of " + path + " ended too often: retry");
     }
 
-    /** A 0.4.0 server has no snapshots, so only the parent's pzxid shows a change. */
     private boolean readRest(List<Map<String, Object>> pages) {
         var first = pages.get(0);
         var options = Values.with(Map.of(), "snapshot", first.get("snapshot"));
@@ -74,9 +71,6 @@ final class Listing {
                     return false;
                 }
                 throw e;
-            }
-            if (!Objects.equals(member(page, "stat", "pzxid"), member(first, "stat", "pzxid"))) {
-                return false;
             }
         }
         return true;
