@@ -118,6 +118,7 @@ type clientState struct {
 	server          string              // the address of the current or last connection attempt
 	expiredSessions []int64             // the newest; the servers may still have them
 	fencing         map[*Grant]struct{} // the grants, held or lost, that the application has not finished with
+	nextLoss        time.Time           // before it, none of them is known to be lost; zero for never
 	lostNodes       map[string]string   // the ephemeral nodes of expired sessions, by the path that was requested
 	blocks          map[*scopedTask]struct{}
 	loops           map[*loop]struct{}

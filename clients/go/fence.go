@@ -6,10 +6,14 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A write without a guard may rely on any grant that the application has not finished with. It lists
 // them all in the option fence, so the leader rejects it after a loss that the client has yet to notice.
+
+// Beyond this many grants, a write lists none: its session and the known losses fence it.
+const fenceListedMax = 1000
 
 // entries returns the grant's nodes as the options fence and holding list them.
 func (g *Grant) entries() (entries []any) {
@@ -33,13 +37,8 @@ func (g *Grant) dismiss() { delete(g.session.client.fencing, g) }
 // runs in the critical section that queues the write, so a later release is also applied later.
 func (c *Client) applyFence(r *request) error {
 	if len(r.guard) == 0 && !r.unguarded && r.kind == nil {
-		for g := range c.fencing {
-			if !g.held() {
-				return g.fenceError()
-			}
-			for i := 0; i < len(g.paths) && g.conversions == 0; i++ { // a conversion deletes the node
-				r.fence = append(r.fence, []any{g.paths[i], g.Token})
-			}
+		if err := c.listGrants(r); err != nil {
+			return err
 		}
 		if err := c.checkEphemerals(r); err != nil {
 			return err
@@ -58,6 +57,33 @@ func (c *Client) applyFence(r *request) error {
 	}
 	r.options, r.optionCount = append([]byte(nil), e.buffer.Bytes()...), r.optionCount+1
 	return e.reserve(len(r.args) + len(r.guard))
+}
+
+func (c *Client) listGrants(r *request) error {
+	lists := len(c.fencing) <= fenceListedMax
+	if !lists && (c.nextLoss.IsZero() || time.Now().Before(c.nextLoss)) {
+		return nil
+	}
+	var next time.Time
+	for g := range c.fencing {
+		if !g.held() {
+			return g.fenceError()
+		}
+		next = earlier(next, g.deadline)
+		for i := 0; lists && i < len(g.paths) && g.conversions == 0; i++ { // a conversion deletes the node
+			r.fence = append(r.fence, []any{g.paths[i], g.Token})
+		}
+	}
+	c.nextLoss = next
+	return nil
+}
+
+// earlier takes the zero time for never.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }
 
 func (g *Grant) fenceError() error {

@@ -245,7 +245,7 @@ func (g *Grant) released(r *request) {
 }
 
 func (g *Grant) lose(cause error) {
-	g.err = cause
+	g.err, g.session.client.nextLoss = cause, time.Now()
 	g.session.client.stopLater(g.hold, MeasuredLoss, cause)
 	level := Logger.Warn
 	if Name(cause) == "closed" {
@@ -262,6 +262,7 @@ func (g *Grant) setDeadline(deadline time.Time) {
 	if g.deadline = deadline; g.timer != nil {
 		g.timer.Stop()
 	}
+	g.session.client.nextLoss = earlier(g.session.client.nextLoss, deadline)
 	g.timer = g.session.client.after(time.Until(deadline), g.checkDeadline)
 }
 

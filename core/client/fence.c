@@ -3,8 +3,11 @@
  * A write without a guard lists every grant that the program has not finished with, held or lost,
  * and the servers check the list in the write's own transaction. The list is made under the lock
  * that also orders the session's writes, so a write that names a grant precedes its release.
- * The client itself refuses a write only after a loss that the servers may not have seen yet. */
+ * The client itself refuses a write only after a loss that the servers may not have seen yet.
+ * Beyond LISTED_MAX grants, a write lists only those that are known to be lost. */
 #include "core/client/grants.h"
+
+enum { LISTED_MAX = 1000 };
 
 static const char DAMAGED[] =
     GUARDS_VARIABLE " is damaged: pass it on unchanged, or unset it";
@@ -22,15 +25,16 @@ static void refuse(struct client_call *call, int code, struct bytes path,
 }
 
 static void add_hold(struct client_call *call, struct guard_entries *list,
-                     const struct hold *h)
+                     const struct hold *h, uint64_t now_ms)
 {
     if (h->has_expired) {
         refuse(call, h->in_block ? ERR_GUARD_FAILED : ERR_SESSION_EXPIRED, h->path,
                "was lost with its session: release that grant first");
-    } else if (h->deadline_ms != NEVER_MS && client_now_ms() >= h->deadline_ms) {
+    } else if (now_ms >= h->deadline_ms) {
         refuse(call, ERR_GUARD_FAILED, h->path,
                "was lost at its time limit: release that grant first");
     }
+    if (call->client->holds.count > LISTED_MAX && !h->lost) return;
     if (h->paths.len == 0) guard_entries_add(list, h->path, h->token);
     for (struct reader r = reader_of(buf_bytes(&h->paths)); reader_left(&r) > 0;)
         guard_entries_add(list, read_bytes(&r, SIZE_MAX), h->token);
@@ -39,9 +43,10 @@ static void add_hold(struct client_call *call, struct guard_entries *list,
 static void add_client(struct client_call *call, struct guard_entries *list)
 {
     const struct bytes node = ephemerals_first_lost(call->client);
+    const uint64_t now_ms = list_empty(&call->client->fence) ? 0 : client_now_ms();
 
     LIST_EACH(at, &call->client->fence)
-    add_hold(call, list, CONTAINER_OF(at, struct hold, in_fence));
+    add_hold(call, list, CONTAINER_OF(at, struct hold, in_fence), now_ms);
     if (node.len == 0 || (call->creates_ephemeral && call->request.method == METHOD_CREATE))
         return;
     refuse(call, ERR_SESSION_EXPIRED, node,
@@ -97,8 +102,10 @@ void fence_call(struct client_call *call)
 
     if (role == GRANT_END || (role == GRANT_RELEASE && call->code != 0))
         note_end(call, role);
-    if (call->request.write && !call->grant.is_typed && !list_empty(&c->fence))
-        client_core_report_deletions(c->core); /* it may delete one of the grants */
+    /* The write may delete one of the grants, or later writes may not list them. */
+    if (call->request.write && !list_empty(&c->fence) &&
+        (!call->grant.is_typed || c->holds.count >= LISTED_MAX))
+        client_core_report_deletions(c->core);
     if (call->fence == FENCE_NONE || call->persists) return;
     if (role == GRANT_NONE) {
         if (call->fence == FENCE_CLIENT) add_client(call, &list);
@@ -111,9 +118,10 @@ void fence_call(struct client_call *call)
 
 void fence_node_deleted(void *client, struct bytes path, uint64_t token, bool by_owner)
 {
-    struct hold *h = by_owner ? hold_find(client, token) : NULL;
+    struct hold *h = hold_find(client, token);
 
     ephemerals_forget(client, path);
-    if (h != NULL && !h->in_block && hold_has_node(h, path))
-        hold_set_fence(client, h, false);
+    if (h == NULL || !hold_has_node(h, path)) return;
+    if (!by_owner) h->lost = true;
+    else if (!h->in_block) hold_set_fence(client, h, false);
 }

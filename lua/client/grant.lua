@@ -220,7 +220,7 @@ local function run_block(grant, fn)
     state.in_block = false
     return ...
   end
-  state.in_block = coroutine.running() or true
+  state.in_block, guards.blocks[grant] = coroutine.running() or true, true
   native.mark_block(grant.client.raw or grant.client, grant.token)
   if grant.client.raw and _VERSION == "Lua 5.1" and not rawget(_G, "jit") then return leave(true, fn(grant)) end
   return leave(pcall(fn, grant))

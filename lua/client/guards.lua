@@ -8,6 +8,7 @@ local client <const>, native <const>, failure <const> = shared.client, shared.na
 local MAIN <const>, WEAK_KEYS <const> = {}, { __mode = "k" } -- Lua 5.1 has no value for the main coroutine
 local NONE <const>, guards <const> = {}, {}
 shared.guards = guards
+guards.blocks = setmetatable({}, WEAK_KEYS) -- by the grants whose blocks may be running: true
 
 -- All by the C half's client.
 local holders <const> = setmetatable({}, WEAK_KEYS) -- an array of grants for each coroutine
@@ -54,6 +55,11 @@ local function each_foreign(raw, fn)
       if not ended or not is_given_up and stops(grant) then fn(grant, state) end
     end
   end
+end
+
+local function has_foreign_holders(raw)
+  local first <const> = next(holders)
+  return first ~= nil and (first ~= raw or next(holders, first) ~= nil)
 end
 
 -- For its own client, a new grant replaces the lost grants of other clients.
@@ -139,8 +145,12 @@ end
 
 -- This coroutine's grants and the explicit guard, as the C half takes them; nil if there are no grants.
 function guards.context(c, given)
-  local raw <const>, lines <const> = raw_of(c), {}
+  local raw <const> = raw_of(c)
   local own <const>, states <const> = own_grants(raw), shared.grant.states
+  if not own[2] and not has_foreign_holders(raw) then
+    return own[1] and { __lines = states[own[1]].lines, is_own = true, given = given }
+  end
+  local lines <const> = {}
   for i, grant in ipairs(own) do lines[i] = states[grant].lines end
   each_foreign(raw, function(foreign, state)
     for _, grant in ipairs(own) do
@@ -151,15 +161,31 @@ function guards.context(c, given)
   return lines[1] and { __lines = table.concat(lines, "\n"), is_own = own[1] ~= nil, given = given }
 end
 
+-- A coroutine inherits nothing. So a client that has never had a grant follows the known losses of other
+-- clients' blocks, in any coroutine. A client with grants of its own may be the next holder.
+local function lost_blocks()
+  local lines
+  for grant in pairs(guards.blocks) do
+    local state <const> = shared.grant.states[grant]
+    if not state.in_block then
+      guards.blocks[grant] = nil
+    elseif shared.grant.end_of(grant) and state.loss and state.loss.code ~= "forked" then
+      lines = state.lines:gsub("^(%x+) %d+", "%1 1") .. (lines and "\n" .. lines or "") -- no grant has this token
+    end
+  end
+  return lines and { __lines = lines, is_own = false }
+end
+
 -- These two return the options of a write; or nil, err.
 local function add_guards(raw, options)
   if options ~= nil and type(options) ~= "table" then return options end -- the C half rejects it
   local explicit <const> = options and options.guard
   if lingering[raw] and explicit ~= guards.RELEASE then return nil, guards.closed_error() end
   if getmetatable(explicit) == EXACTLY then return explicit.guard and with_guard(options, explicit.guard) or options end
+  if next(holders) == nil then return options end
   local held <const>, err <const> = guards.check(raw)
   if not held then return nil, err end
-  local context <const> = guards.context(raw, explicit)
+  local context <const> = guards.context(raw, explicit) or explicit == nil and not holders[raw] and lost_blocks()
   return context and with_guard(options, context) or options
 end
 

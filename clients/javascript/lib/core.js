@@ -212,6 +212,7 @@ class Core {
     if (!this.#closing) {
       let adopt = _outcome => {} // a listener of a grant's signal may call `close` again before `#close` returns
       this.#closing = new Promise(resolve => { adopt = resolve })
+      this.fence.close()
       adopt(this.#close(limits))
     }
     return waitFor(Promise.race([this.#closing, dismissal]), limits).catch(() => {})

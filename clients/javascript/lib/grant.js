@@ -4,7 +4,7 @@
 const { inspect } = require('./node').util
 const { kindOf } = require('./built-ins')
 const { createError } = require('./errors')
-const { Fence, lift } = require('./guards')
+const { Fence, lift, nameInWaits } = require('./guards')
 const { deletedError, releasedError } = require('./holdings')
 const { OWN, call, checkOptions, endGrant, isGrant, kindWithRelease, referenceOf } = require('./operations')
 const { nameOf } = require('./reporter')
@@ -62,7 +62,6 @@ class Grant {
   #holding
   #kind
   #result
-  #deadline = Infinity // of the maximum hold time, or of a claim's lease
   #ending = null
   #mayRemain = false // on the servers, although the holding is over
   #failure // what the work on a claim has thrown, which a dead letter keeps
@@ -86,7 +85,7 @@ class Grant {
     this.token = token
     if (paths) this.paths = paths.map(each => prefix.strip(each))
     this.#holding = this.#core.holdings.add(path, paths ?? [path], token)
-    if (!this.#holding.isOver) this.#core.fence.grants.set(this.#holding, this)
+    if (!this.#holding.isOver) this.#core.fence.add(this)
     if (reporter) this.#holding.origin = reporter.begin('', this.path)
     this.#holding.isShared = this.#kind.isShared
     this.#mayRemain = Boolean(paths) // after the loss of one of several locks, the others are still held
@@ -109,7 +108,8 @@ class Grant {
 
   [setDeadline] (deadline) {
     if (!this.held) return
-    this.#deadline = deadline
+    this.#holding.deadline = deadline
+    this.#core.fence.nextLoss = Math.min(this.#core.fence.nextLoss, deadline)
     this.#holding.cancelDeadline?.()
     this.#holding.cancelDeadline = after(deadline - now(), () => this.#expire())
   }
@@ -123,7 +123,8 @@ class Grant {
 
   /** The timer may be late, for example after the event loop was blocked. */
   #checkDeadline () {
-    if (this.#deadline !== Infinity && !this.#holding.isOver && now() >= this.#deadline) this.#expire()
+    const { deadline, isOver } = this.#holding
+    if (deadline !== Infinity && !isOver && now() >= deadline) this.#expire()
   }
 
   get client () { return this.#client }
@@ -206,7 +207,10 @@ class Grant {
   get [asyncDispose] () {
     if (!(#holding in this)) return undefined // a read from the prototype
     this.#enter()
+    // A loop commonly hands a claim or a permit to a task, and then waits for the next one.
+    const stopNaming = this.#isClaim || this.#kind.label === 'semaphore' ? null : nameInWaits(this)
     return async () => {
+      stopNaming?.()
       this.#blocks++
       await this.#succeed()
     }

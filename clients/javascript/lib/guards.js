@@ -33,6 +33,8 @@ class Fence {
   /** Whether the block has ended, or has released its grant. The writes then fail only if the grant was taken away. */
   isLifted = false
   hasEnded = false
+  /** Whether it only names its grant while that is held: see nameInWaits. */
+  isWeak = false
   #grant
 
   constructor (grant) {
@@ -62,11 +64,24 @@ class Fence {
   }
 }
 
+/**
+ * Starts the block of `await using`, and returns the function that ends it. Such a block shares its context with the code
+ * after it, and perhaps with its caller, so only the client's fence fails its writes.
+ */
+function nameInWaits (grant) {
+  const fence = Object.assign(new Fence(grant), { isWeak: true })
+  storage.enterWith([...fences().filter(each => !(each.isWeak && each.hasEnded)), fence])
+  return () => {
+    if (!fence.hasEnded) retireFence()
+    fence.hasEnded = true
+  }
+}
+
 /** Runs the library's own code, or a listener, without the blocks in which it happens to be called. */
 const outsideBlocks = run => fences().length > 0 ? storage.run(NONE, run) : run()
 
 /** The holdings of the blocks around the caller. */
-const enclosingHoldings = () => fences().map(fence => fence.grant[holding])
+const enclosingHoldings = () => fences().filter(fence => !fence.isWeak).map(fence => fence.grant[holding])
 
 /** The caller ends a grant. If it is outside the grant's block, that block stays fenced. */
 function lift (grant) {
@@ -95,11 +110,11 @@ function endedError (grant) {
  */
 function enclosingGrants (core, isAcquisition = false, onlyItsOwn = false) {
   const grants = []
-  for (const { grant, isLifted, hasEnded } of core.isClosed ? NONE : fences()) {
+  for (const { grant, isLifted, hasEnded, isWeak } of core.isClosed ? NONE : fences()) {
     const theirs = grant.client[getCore]()
     const isForeign = theirs.fence !== core.fence
     if (isForeign && (onlyItsOwn || (core.founding && core.founding !== theirs.founding))) continue
-    if ((isLifted && grant[holding].isReleased) || (isAcquisition && hasEnded)) continue
+    if ((isLifted && grant[holding].isReleased) || (isAcquisition && hasEnded) || (isWeak && (hasEnded || !grant.held))) continue
     const isTaken = grant.loss || (!grant.held && (grant[holding].isRecalled || !isLifted))
     // The leader decides for a client that has not learned its cluster's ID yet.
     if (isTaken && core.founding && !core.bound && !(isAcquisition && isForeign)) throw endedError(grant)
@@ -157,4 +172,4 @@ function guardsOf (core, options, how) {
   return isAcquisition || core.bound ? { guard, holding: held } : { guard, fence: held && grants, holding: held, isBare: !guard }
 }
 
-module.exports = { Fence, UNGUARDED, enclosingGrants, enclosingHoldings, guardsOf, lift, outerLocks, outsideBlocks }
+module.exports = { Fence, UNGUARDED, enclosingGrants, enclosingHoldings, guardsOf, lift, nameInWaits, outerLocks, outsideBlocks }

@@ -33,6 +33,8 @@ class Holding {
   mayBeConverted = false
   /** @type {(() => void) | null} Returns a claim's item without using an attempt. */
   giveBack = null
+  /** Of the maximum hold time, or of a claim's lease. */
+  deadline = Infinity
   cancelDeadline = null
   /** Where the grant was acquired. It is set only if there is a telemetry hook. */
   origin = null
@@ -110,7 +112,7 @@ class Holdings {
       if (sharers?.delete(holding) && sharers.size === 0) this.#byNode.delete(`${holding.token}${path}`)
     }
     holding.origin?.ended()
-    if (loss) this.#log(holding, loss)
+    if (loss) this.#noteLoss(holding, loss)
     else this.#core.fence.grants.delete(holding)
     holding.end(loss)
   }
@@ -118,7 +120,7 @@ class Holdings {
   /** Also corrects an end that seemed to be the holder's own. */
   lose (holding, loss) {
     if (!holding.isOver) return this.end(holding, loss)
-    if (!holding.loss) this.#log(holding, holding.loss = loss)
+    if (!holding.loss) this.#noteLoss(holding, holding.loss = loss)
   }
 
   endAll (loss) { [...this.#all].forEach(holding => this.end(holding, loss)) }
@@ -151,7 +153,8 @@ class Holdings {
   /** Notifications are not repeated, so each connection checks every grant. */
   connected (link) { [...this.#all].forEach(holding => this.#watch(holding, link)) }
 
-  #log ({ path: fullPath, token, origin }, loss) {
+  #noteLoss ({ path: fullPath, token, origin }, loss) {
+    this.#core.fence.nextLoss = -Infinity
     const path = this.#core.prefix.strip(fullPath)
     origin?.lost(loss)
     this.#core.log(loss.code === 'closed' ? 'info' : 'warning', 'grant_lost', { path, token, cause: loss.message })

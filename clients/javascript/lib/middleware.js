@@ -19,7 +19,7 @@ const fill = (template, { params }) => template.replace(/{(\w+)}/g, (_, name) =>
 
 /**
  * Resolves when the handler has ended the response. A disconnect does not stop a handler, so the lock is then kept
- * until it does. A pipe never ends a closed response, and other handlers get `grace` milliseconds.
+ * until it does. A pipe or a pipeline never ends a closed response, and other handlers get `grace` milliseconds.
  */
 function responded (response, lock, grace) {
   let cancel = () => {}
@@ -39,6 +39,9 @@ function responded (response, lock, grace) {
     response.once('pipe', () => {
       isPiped = true
       if (response.destroyed) takeAway()
+    })
+    response.on('removeListener', event => { // a pipeline without a pipe stops waiting for room when it gives up
+      if (event === 'drain' && response.destroyed && !response.writableEnded) takeAway()
     })
     const closed = () => {
       if (!response.writableEnded) cancel = after(isPiped ? 0 : grace, takeAway)

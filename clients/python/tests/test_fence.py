@@ -1,11 +1,19 @@
 """No write of a former holder is applied, wherever it comes from and however the lock was lost."""
+import asyncio
+import contextlib
 import signal
 import subprocess
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from test_asyncio import in_loop
 
-PLACES = ["block", "pool", "timer", "generator", "listener", "second client"]
+import tidelock
+
+PLACES = ["block", "pool", "timer", "generator", "listener", "second client",
+          "pool with a second client"]
 PROGRAM = """
 import concurrent.futures, contextlib, contextvars, sys, threading, tidelock
 address, path, cause, mode = sys.argv[1:]
@@ -39,6 +47,7 @@ with contextlib.suppress(tidelock.LockLost), lock:
     assert mode == "paused" or lock.wait(60)
     write("block")
     pool.submit(write, "pool").result()
+    pool.submit(write, "pool with a second client", second).result()
     timer = threading.Timer(0, write, ["timer"])
     timer.start()
     timer.join()
@@ -83,3 +92,36 @@ def test_no_write_of_a_former_holder_is_applied(server, other, path, cause, mode
         holder.wait()
     assert (sorted(refused), holder.returncode) == (sorted(PLACES), 0)
     assert other.get(path).data == b"successor" and other.counter(path + "-count").get() == 2
+
+
+@pytest.mark.parametrize("is_lost", [True, False])
+@in_loop
+async def test_only_a_loss_fences_a_job_of_a_cancelled_block(client, server, other, path, is_lost):
+    started, ended, outcomes = threading.Event(), threading.Event(), []
+    loop = asyncio.get_running_loop()
+
+    def job():
+        started.set()
+        assert ended.wait(60)
+        try:
+            outcomes.append(other.create(path))
+        except tidelock.GuardFailed:
+            outcomes.append("refused")
+
+    async def handler():
+        async with client.lock(path + "-lock"):
+            await loop.run_in_executor(pool, job)
+
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(int).result()
+        task = asyncio.ensure_future(handler())
+        assert await loop.run_in_executor(None, started.wait, 60)
+        if is_lost:
+            other.delete(path + "-lock/holder")
+        else:
+            task.cancel()
+        with contextlib.suppress(tidelock.LockLost, asyncio.CancelledError):
+            await task
+        ended.set()
+        await loop.run_in_executor(pool, other.create, path + "-next")
+    assert outcomes == ["refused" if is_lost else path]

@@ -2,6 +2,7 @@
 
 A block's fence is in a context variable, so the tasks that the block starts inherit it. Inherited
 context can only fail a write. It never exempts one from the client's fence, in `_core/fence.py`.
+A job of a thread pool inherits less: its submitter's fences apply only to its bare writes.
 """
 from __future__ import annotations
 
@@ -16,6 +17,7 @@ from typing import TYPE_CHECKING, Any, List, Optional, Protocol, Sequence, Tuple
 from ._core.grants import Hold
 from ._core.prefix import Prefix
 from ._core.request import Guards
+from ._pools import pass_to_jobs
 from .errors import Error, make_error
 
 if TYPE_CHECKING:
@@ -98,6 +100,9 @@ class Fence:
 _fences: contextvars.ContextVar[Tuple[Fence, ...]] = contextvars.ContextVar(
     "tidelock_fences", default=())
 _origin: contextvars.ContextVar[None] = contextvars.ContextVar("tidelock_origin")  # for its tokens
+_submitters: contextvars.ContextVar[Tuple[Fence, ...]] = contextvars.ContextVar(
+    "tidelock_submitters", default=())
+pass_to_jobs(_submitters, lambda: _fences.get() or _submitters.get())
 
 
 def is_in_block() -> bool:
@@ -110,6 +115,7 @@ def is_inside(grant: object) -> bool:
 
 def leave_all_blocks() -> None:
     _fences.set(())
+    _submitters.set(())
 
 
 def lift(hold: Hold) -> None:
@@ -146,8 +152,8 @@ def _caller() -> object:
     return loop and sys.modules["asyncio"].current_task(loop) or threading.get_ident()
 
 
-def enclosing(client: BaseClient, is_acquisition: bool = False,
-              only_its_own: bool = False) -> Tuple[List[Hold], List[Hold]]:
+def enclosing(client: BaseClient, is_acquisition: bool = False, only_its_own: bool = False,
+              fences: Sequence[Fence] = ()) -> Tuple[List[Hold], List[Hold]]:
     """Returns the holds of the caller's own blocks, and the inherited ones, of any client.
 
     It raises if one was taken away. Only a running block of this client fails an acquisition.
@@ -156,7 +162,7 @@ def enclosing(client: BaseClient, is_acquisition: bool = False,
     inherited: List[Hold] = []
     engine = client._driver.engine if client._driver else None
     cluster = engine.link.pin.founding if engine else 0  # if it is unknown, the leader decides
-    for fence in _fences.get():
+    for fence in fences or _fences.get():
         hold, is_lifted = fence.hold(), fence.is_lifted
         if not fence.grant or not hold or fence.grant._driver.forked:
             continue
@@ -189,7 +195,7 @@ def _fenced(hold: Hold, is_of_caller: bool) -> Error:
 
 
 def of_write(client: BaseClient, guard: Guard) -> Guards:
-    if guard is IMPLICIT and not client._bound and not _fences.get():
+    if guard is IMPLICIT and not client._bound and not _fences.get() and not _submitters.get():
         return client._bare
     if client._bound or guard is UNGUARDED:
         return of_acquisition(client, guard)
@@ -197,8 +203,11 @@ def of_write(client: BaseClient, guard: Guard) -> Guards:
     # A grant of this client shows that the write does not belong to another client's block.
     own, inherited = enclosing(client, False, getattr(guard, "client", None) is client)
     nodes = [*((path, hold.token) for hold in own for path in hold.paths), *nodes]
-    return Guards(list(dict.fromkeys(nodes)), inherited, [*own, *inherited], client._bare.outer,
-                  True, not nodes)
+    holding = [*own, *inherited]
+    if not nodes and _submitters.get():
+        inherited = sum(enclosing(client, fences=_submitters.get()), inherited)
+    return Guards(list(dict.fromkeys(nodes)), inherited, holding, client._bare.outer, True,
+                  not nodes)
 
 
 def of_acquisition(client: BaseClient, guard: Guard) -> Guards:

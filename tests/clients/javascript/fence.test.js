@@ -31,6 +31,7 @@ async function holder (servers, cause, mode) {
     write('block')
     write('second client', second)
     outside(() => [write('pool'), steps.next(), emitter.emit('job')])
+    if (mode === 'notified') outside(() => write('pool with a second client', second))
     await new Promise(resolve => outside(() => setTimeout(() => resolve(write('timer')))))
     await Promise.all([loss, ...Object.values(outcomes)])
     const survivor = live.held ? live : await outside(() => live.release().then(() => client.lock('/next')))
@@ -60,7 +61,8 @@ for (const cause of ['expiry', 'time limit', 'deletion', 'revocation']) {
       child.stdin.end('\n')
       child.kill('SIGCONT')
       await once(output, 'close')
-      const places = ['block', 'second client', 'pool', 'generator', 'listener', 'timer']
+      const places = ['block', 'second client', 'pool', 'generator', 'listener',
+        ...mode === 'notified' ? ['pool with a second client'] : [], 'timer']
       assert.deepEqual(lines, [...places.map(place => `${place}: refused`), 'end: lock_lost'])
       assert.deepEqual([String((await client.get('/data')).data), await client.counter('/count').get()], ['successor', 2])
     })

@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict')
 const { execFileSync } = require('node:child_process')
 const { createServer, get } = require('node:http')
+const { pipeline } = require('node:stream/promises')
 const { after, before, test } = require('node:test')
 const { setTimeout: sleep } = require('node:timers/promises')
 const { UNGUARDED } = require('tidelock')
@@ -103,6 +104,27 @@ test('a web handler that does not respond after a disconnect loses its lock, and
     t.after(() => web.close())
   })
   await assert.rejects(outcome, { ...FENCED, message: /handed over/ })
+})
+
+test('a disconnect during a pipeline ends the lock without the grace', async t => {
+  const middleware = client.lockRequest(request => request.url, { grace: 3600000 })
+  await new Promise(resolve => {
+    const web = createServer((request, response) => middleware(request, response, () => {
+      resolve(aborted(response.locals.lock.signal))
+      pipeline(async function * () { for (;;) yield await sleep(1, 'chunk') }, response).catch(() => {})
+    })).listen(0, '127.0.0.1', () => get(`http://127.0.0.1:${web.address().port}/streamed`, response => response.destroy()))
+    t.after(() => web.close())
+  })
+  await other.withLock('/streamed', () => {})
+})
+
+test('`await using` is part of a deadlock, and its loss does not fence the code after it', async () => {
+  const held = await client.lock('/using-twice')
+  const dispose = held[asyncDispose]
+  await assert.rejects(client.lock('/using-twice'), { code: 'deadlock' })
+  await lose(held)
+  await assert.rejects(dispose(), { code: 'lock_lost' })
+  await client.withLock('/using-again', () => client.create('/after-using'))
 })
 
 test('a web handler reports success after its own release, but not after a loss', async t => {

@@ -98,6 +98,27 @@ def each_lost_grant_fences_until_the_program_is_done_with_it(s: Context) -> None
 
 
 @rule
+def a_client_with_many_grants_lists_none_and_is_still_fenced(s: Context) -> None:
+    """Beyond 1,000 grants, a write has no option `fence`, and fails once a loss is known."""
+    s.connect()
+    for batch in range(11):
+        names = ["many-%d-%d" % (batch, number) for number in range(91)]
+        for each in [s.driver.begin("acquire", "lock", s.at(name), {}) for name in names]:
+            s.driver.result(each)
+    for cause in ("deletion", "time limit"):
+        name = cause.replace(" ", "-")
+        grant = acquire(s, name, cause)
+        if cause == "deletion":
+            write(s)
+        hand_over(s, name, grant, cause)
+        s.expect_loss(name, "no_node")
+        expect_fence(s, "guard_failed", name)
+        s.driver.do("release", s.at(name))
+        write(s)
+        same(s.guards("set", "fence"), [], "the listed grants")
+
+
+@rule
 def a_release_never_fences(s: Context) -> None:
     """List the grants in the same step that queues the write, so that it precedes their release."""
     s.connect()

@@ -96,7 +96,7 @@ def no_write_of_a_former_holder_lands_in_c():
 
 @rule
 def no_write_of_a_former_holder_lands_in_lua():
-    check(lose_in_lua, 7)
+    check(lose_in_lua, 8)
 
 
 run()

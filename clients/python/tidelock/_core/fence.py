@@ -3,20 +3,23 @@
 1. A grant is listed from its arrival until its release is queued, even if it was lost before.
 2. A write's list is fixed when the write gets its number, so a release never fails a write.
 3. Ephemeral nodes that ended with their session fail bare writes until they are acknowledged.
+4. Beyond `LISTED_MAX` grants, a write lists none: its session and the known losses fence it.
 """
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, Tuple
 
 from ..errors import Error, make_error
 from .codec import MESSAGE_BYTES_MAX, pack
 from .request import Write
-from .timers import Timer
+from .timers import Timer, clock
 
 if TYPE_CHECKING:
     from .engine import Engine
     from .grants import Hold
 
+LISTED_MAX = 1000
 RECHECK_S = 0.005  # of a release that another client has sent
 
 
@@ -28,24 +31,28 @@ class ClientFence:
         self.nodes: Dict[str, Tuple[int, str]] = {}
         self.lost_nodes: Dict[str, str] = {}  # by the requested path
         self.recheck: Optional[Timer] = None
+        self.next_loss = math.inf  # before this time, no grant is known to be lost
 
     def admit(self, write: Write) -> Optional[Error]:
         """Makes a bare write depend on all grants, or returns the error for a known loss."""
-        holds = list(self.grants)
-        for hold in holds:
-            if loss := hold.loss():
-                is_expiry = hold.is_loose and loss.name == "session_expired"
-                return make_error("session_expired" if is_expiry else "guard_failed", (
-                    f"the lock or other grant {hold.shown_path} was lost ({loss}), and this write "
-                    "may rely on it: release that grant first, write through `guarded` of another "
-                    "grant, or pass guard=tidelock.UNGUARDED"))
+        if clock() >= self.next_loss:
+            holds = list(self.grants)
+            for hold in holds:
+                if loss := hold.loss():
+                    is_expiry = hold.is_loose and loss.name == "session_expired"
+                    return make_error("session_expired" if is_expiry else "guard_failed", (
+                        f"the lock or other grant {hold.shown_path} was lost ({loss}), and this "
+                        "write may rely on it: release that grant first, write through `guarded` "
+                        "of another grant, or pass guard=tidelock.UNGUARDED"))
+            self.next_loss = min((hold.deadline for hold in holds), default=math.inf)
         if self.lost_nodes and not any(map(_is_ephemeral, write.changes)):
             path = self.engine.prefix.strip(next(iter(self.lost_nodes.values())))
             return make_error("session_expired", (
                 f"the ephemeral node {path} was lost with its session, and this write may rely on "
                 "it: create the node again, or call connect() to continue without it"))
-        write.guards = write.guards._replace(
-            fence=[*write.guards.fence, *(hold for hold in holds if not hold.conversion)])
+        if len(self.grants) <= LISTED_MAX:
+            holds = [hold for hold in list(self.grants) if not hold.conversion]
+            write.guards = write.guards._replace(fence=[*write.guards.fence, *holds])
         return None
 
     def prepare(self, write: Write) -> bool:
@@ -54,6 +61,8 @@ class ClientFence:
         Only the response to a release shows whether its grant was lost before.
         """
         guards = write.guards
+        if not (guards.fence or guards.outer or write.may_wait):
+            return True
         holds = [hold for hold in guards.fence if not hold.is_released()]
         if any(self._is_ending(hold) for hold in holds):
             self.engine.timers.cancel(self.recheck)

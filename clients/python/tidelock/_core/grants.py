@@ -353,6 +353,7 @@ class Grants:
                 hold.timer = self.engine.timers.at(hold.deadline, check)
 
         hold.deadline = deadline
+        self.engine.fence.next_loss = min(self.engine.fence.next_loss, deadline)
         if not hold.ended and deadline != math.inf:
             hold.timer = self.engine.timers.at(deadline, check)
 
@@ -361,6 +362,7 @@ class Grants:
             self._watch(hold, self.engine.link.ready)
 
     def _report_loss(self, hold: Hold, error: Error) -> None:
+        self.engine.fence.next_loss = -math.inf
         self.engine.log(logging.INFO if error.name == "closed" else logging.WARNING, "grant_lost",
                         path=hold.shown_path, token=hold.token, cause=str(error))
         if self.engine.reporter and hold.origin:

@@ -4,18 +4,35 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 
 /**
  * A write without a guard may rely on any grant that the application has not released. It lists them all in the option
  * fence, so the leader rejects it after a loss that the client has yet to notice.
+ *
+ * <p>No context follows a job into an executor. So the fence outlasts a block that was interrupted while it waited for
+ * a job, and a client that has never had a grant follows the known losses of other clients' threads. A client with
+ * grants of its own may be the next holder.
  */
 final class Fence {
     private static final Pattern OUTER_LOCK = Pattern.compile("([0-9a-f]{1,16}) ([0-9]{1,18}) (/.*)", Pattern.DOTALL);
+    /** Beyond this many grants, a write lists none: its session and the known losses fence it. */
+    private static final int LISTED_MAX = 1000;
+    /** Of the open clients that have had a grant. Their writes lock no other engine, so there is no cycle of locks. */
+    private static final Set<Fence> HOLDERS = ConcurrentHashMap.newKeySet();
 
     /** The grants of the commands, such as {@code tidelock lock}, under which the process runs. */
     final List<List<?>> outerLocks = new ArrayList<>();
     private final Engine engine;
+    private final List<Job> jobs = new ArrayList<>();
+    private boolean hasHadGrant;
+    /** Before this value of System.nanoTime(), no grant is known to be lost. Null stands for never. */
+    private Long nextLoss;
+
+    /** Work on an unknown thread, for which the block of a lost grant was waiting. */
+    private record Job(Hold hold, Thread waiter, BooleanSupplier isOver) { }
 
     Fence(Engine engine, String variable) {
         this.engine = engine;
@@ -33,20 +50,78 @@ final class Fence {
      * critical section that queues the write, so a later release is also applied later.
      */
     void apply(Request write) {
-        List<Hold> unreleased = write.isBare ? engine.holds.unreleased() : List.of();
-        for (Hold hold : unreleased) {
-            if (!hold.isManaged && !engine.holds.isHeld(hold)) {
-                throw refusal(hold);
-            }
-        }
         if (write.isBare) {
+            check(this);
+            if (!hasHadGrant) {
+                HOLDERS.forEach(other -> other.check(this));
+            }
             engine.ephemerals.check(write);
         }
+        List<Hold> unreleased = write.isBare && engine.holds.unreleasedCount() <= LISTED_MAX
+                ? engine.holds.unreleased() : List.of();
         if (write.reliesOn != null && write.reliesOn.size() + unreleased.size() + outerLocks.size() > 0) {
             Set<Hold> all = new LinkedHashSet<>(write.reliesOn);
             all.addAll(unreleased);
             write.reliesOn = List.copyOf(all);
             encode(write);
+        }
+    }
+
+    void grantArrived() {
+        if (!hasHadGrant && !engine.stopping) {
+            HOLDERS.add(this);
+        }
+        hasHadGrant = true;
+    }
+
+    void close() {
+        HOLDERS.remove(this);
+    }
+
+    void expectLoss(Long time) {
+        if (time != null && (nextLoss == null || time - nextLoss < 0)) {
+            nextLoss = time;
+        }
+    }
+
+    /** Keeps all threads but the caller fenced until a job is over. */
+    void outlast(Hold hold, BooleanSupplier isOver) {
+        synchronized (engine) {
+            jobs.removeIf(job -> job.isOver.getAsBoolean());
+            jobs.add(new Job(hold, Thread.currentThread(), isOver));
+        }
+    }
+
+    /** Fails a bare write of this or another client if this client knows of a loss that concerns it. */
+    private void check(Fence writer) {
+        if (writer.engine.endpoints.founding != engine.endpoints.founding) {
+            return;
+        }
+        synchronized (engine) {
+            for (Job job : jobs) {
+                if (job.waiter != Thread.currentThread() && !job.isOver.getAsBoolean()) {
+                    throw TidelockException.of("guard_failed", "the grant " + job.hold.path + " was lost while its "
+                            + "block waited for a job, which may be making this write: write through the guarded() "
+                            + "view of another grant, or pass WriteOptions.unguarded()");
+                }
+            }
+            if (writer != this) {
+                engine.sessions.checkDeadline();
+            }
+            if (nextLoss == null || System.nanoTime() - nextLoss < 0) {
+                return;
+            }
+            List<Hold> all = engine.holds.unreleased().stream().filter(hold -> !hold.isManaged).toList();
+            List<Hold> lost = all.stream().filter(hold -> !engine.holds.isHeld(hold)).toList();
+            for (Hold hold : lost) {
+                if (writer == this || hold.entries.stream().anyMatch(entry -> entry.thread.isAlive())) {
+                    throw refusal(hold);
+                }
+            }
+            if (lost.isEmpty()) {
+                nextLoss = null;
+                all.forEach(hold -> expectLoss(hold.deadline));
+            }
         }
     }
 

@@ -31,6 +31,7 @@ final class Holds {
         var hold = new Hold(request, Values.map(result.get("value")));
         byToken.computeIfAbsent(hold.token, token -> new ArrayList<>(1)).add(hold);
         unreleased.add(hold);
+        engine.fence.grantArrived();
         if (engine.stopping) {
             end(hold, Engine.closed());
         } else if (!fresh) {
@@ -51,6 +52,10 @@ final class Holds {
         synchronized (engine) {
             return unreleased.isEmpty() ? List.of() : new ArrayList<>(unreleased);
         }
+    }
+
+    int unreleasedCount() {
+        return unreleased.size();
     }
 
     boolean hasToken(long token) {
@@ -97,6 +102,7 @@ final class Holds {
                 hold.timer.cancel(false);
             }
             hold.deadline = deadline;
+            engine.fence.expectLoss(deadline);
             hold.timer = engine.later(Math.max(0, deadline - System.nanoTime()), () -> isHeld(hold));
         }
     }
@@ -187,6 +193,7 @@ final class Holds {
             return;
         }
         if (cause != null) {
+            engine.fence.expectLoss(System.nanoTime());
             logLoss(hold, cause);
         } else {
             unreleased.remove(hold);

@@ -31,6 +31,7 @@ final class Shutdown {
         callers.add(Thread.currentThread());
         Scope.closed(engine);
         if (stopWork()) {
+            engine.fence.close();
             Threads.start("tidelock-close", this::finish);
         }
         Threads.awaitWhile(() -> !hasTimedOut.get() && !awaited().isEmpty(), Engine.CLOSE_NANOS);

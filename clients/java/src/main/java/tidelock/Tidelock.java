@@ -265,6 +265,9 @@ public final class Tidelock implements AutoCloseable {
                     throw lossError();
                 }
                 return work.call();
+            } catch (Exception e) {
+                interrupter.failed(e);
+                throw e;
             } finally {
                 interrupter.finish();
             }

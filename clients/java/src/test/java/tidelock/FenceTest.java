@@ -15,8 +15,12 @@ import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -126,6 +130,43 @@ class FenceTest {
             }
             assertFails("guard_failed", () -> client.counter("/listened").add(1));
         });
+    }
+
+    /** Interrupts a block that waits for a job, and returns the error of the job's later write. */
+    private static String writeAfterInterrupt(Tidelock client, Tidelock other, String path,
+            Function<Runnable, Future<?>> executor) {
+        var lock = client.lock(path);
+        var blockEnded = new CompletableFuture<Void>();
+        var outcome = new CompletableFuture<String>();
+        Thread block = Thread.currentThread();
+        assertFails("lock_lost", () -> lock.call(() -> executor.apply(() -> {
+            try {
+                eventually(() -> LockSupport.getBlocker(block) instanceof Future);
+                other.unguarded().delete(lock.path);
+                blockEnded.join();
+                outcome.complete(client.create(path + "-late", ""));
+            } catch (TidelockException e) {
+                outcome.complete(e.name);
+            } catch (Exception e) {
+                outcome.completeExceptionally(e);
+            }
+        }).get()));
+        client.create(path + "-cleanup", "");
+        blockEnded.complete(null);
+        return outcome.join();
+    }
+
+    @Test
+    void theFenceOutlastsABlockThatWasWaitingForAJob(Tidelock client, Tidelock other) throws Exception {
+        var pool = Executors.newSingleThreadExecutor();
+        try {
+            assertEquals("guard_failed", writeAfterInterrupt(client, other, "/submitted", pool::submit));
+            pool.submit(() -> client.create("/next-job", "")).get();
+            assertEquals("guard_failed",
+                    writeAfterInterrupt(client, other, "/async", job -> CompletableFuture.runAsync(job, pool)));
+        } finally {
+            pool.shutdown();
+        }
     }
 
     @Test

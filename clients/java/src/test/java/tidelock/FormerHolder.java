@@ -13,7 +13,7 @@ import java.util.logging.Logger;
 /** The process of {@link FenceTest}. It holds two locks, and writes from every kind of place on a line of input. */
 final class FormerHolder {
     private static final Logger LOGGER = Logger.getLogger("tidelock");
-    private static final int WRITERS = 8;
+    private static final int WRITERS = 9;
 
     private final String path;
     private final CountDownLatch ready = new CountDownLatch(WRITERS);
@@ -48,7 +48,8 @@ final class FormerHolder {
         });
         var lock = (path.contains("time-limit") ? mutex.maxHold(Duration.ofSeconds(2)) : mutex).acquire();
         try {
-            Executors.newSingleThreadExecutor().execute(() -> write(client, "pool"));
+            var pool = Executors.newSingleThreadExecutor();
+            pool.execute(() -> write(client, "pool"));
             CompletableFuture.runAsync(() -> write(lock.guarded(), "view"));
             new Timer().schedule(new TimerTask() {
                 @Override
@@ -60,10 +61,14 @@ final class FormerHolder {
             client.election(path + "/observed").follow(leader -> write(second, "listener-with-second-client"));
             ready.countDown();
             ready.countDown();
+            ready.countDown();
             ready.await();
             System.out.println(client.sessionId());
             if (in.next().equals("notified")) {
                 lock.lost().join();
+                pool.execute(() -> write(second, "pool-with-second-client"));
+            } else {
+                finished.arrive();
             }
             start.complete(null);
             write(client, "block");
