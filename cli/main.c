@@ -92,7 +92,18 @@ static const struct command commands[] = {
     { TOPIC_COORDINATION, "queue work", "PATH -- COMMAND ...",
       "run a command for each item of a queue", QUEUE_WORK_HELP, FLAG_BIT(CONCURRENCY) |
       FLAG_BIT(CLAIM_LEASE) | FLAG_BIT(RETRY_DELAY) | FLAG_BIT(SESSION_TIMEOUT) |
-      FLAG_BIT(STOP_TIMEOUT), 1, 1, true, command_queue_work },
+      FLAG_BIT(STOP_TIMEOUT) | FLAG_BIT(MAX_HOLD) | FLAG_BIT(MAX_ATTEMPTS), 1, 1, true,
+      command_queue_work },
+    { TOPIC_COORDINATION, "queue status", "PATH",
+      "print a queue's depth, and the items that are claimed or have failed",
+      "Each item is listed with its attempts, the start of its value, and its last error.",
+      FLAG_BIT(ANY), 1, 1, false, command_queue_status },
+    { TOPIC_COORDINATION, "queue dead", "PATH", "list a queue's dead letters with their last errors",
+      "-o json prints whole values.", FLAG_BIT(ANY), 1, 1, false, command_queue_dead },
+    { TOPIC_COORDINATION, "queue requeue", "PATH [ID ...]",
+      "move dead letters back into their queue, with all their attempts",
+      "Exits with 4 if an ID is not that of a dead letter.", FLAG_BIT(ALL) | FLAG_BIT(GUARD), 1,
+      OPTIONS_WORDS_MAX - 2, false, command_queue_requeue },
     { TOPIC_COORDINATION, "config put", "PATH VALUE|-|@FILE",
       "store a new version of a configuration value",
       CONFIG_PUT_HELP, FLAG_BIT(NEWEST) | FLAG_BIT(KEEP) | FLAG_BIT(GUARD) |
@@ -308,7 +319,7 @@ static const struct command commands[] = {
       1, OPTIONS_WORDS_MAX, false, command_access_refresh },
     { TOPIC_SECURITY, "user add", "NAME",
       "create a user (or an additional key) and write its access file", USER_ADD_HELP,
-      FLAG_BIT(ADMIN) | FLAG_BIT(NOTE) | FLAG_BIT(CERT) | FLAG_BIT(KEY_TTL) |
+      FLAG_BIT(ADMIN) | FLAG_BIT(NOTE) | FLAG_BIT(CERT) | FLAG_BIT(TTL) |
       FLAG_BIT(ACCESS_TO), 1, 1, false, command_user_add },
     { TOPIC_SECURITY, "user remove", "NAME", "remove a user or one of the user's keys",
       "Connections that use the removed user or key are closed immediately. Their sessions\n"
@@ -348,7 +359,7 @@ static const struct command commands[] = {
       "print a shell completion script", COMPLETION_HELP, 0,
       1, 1, true, command_completion },
     { TOPIC_SHELL, "man", "[COMMAND]", "print the manual page of a command", MAN_HELP,
-      FLAG_BIT(MAN_DIR), 0, 2, false, command_man },
+      FLAG_BIT(BACKUP_DIR), 0, 2, false, command_man },
     { TOPIC_NODES, "txn", "[OP ...]", "run several operations as one atomic transaction",
       TXN_HELP, FLAG_BIT(GUARD), 0, OPTIONS_WORDS_MAX, false, command_txn },
     { TOPIC_BACKUP, "export json", "PATH", "export a subtree as JSON", EXPORT_JSON_HELP,

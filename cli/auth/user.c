@@ -72,7 +72,7 @@ static void ask_add(struct ask *a, const struct options *o)
     ask_switch(a, FLAG_ADMIN, "admin");
     ask_text(a, FLAG_NOTE, "note");
     ask_text(a, FLAG_CERT, "cert");
-    ask_number(a, FLAG_KEY_TTL, "ttl_ms");
+    ask_number(a, FLAG_TTL, "ttl_ms");
 }
 
 /* Deletes a new key that could not be delivered to the user. */

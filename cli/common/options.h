@@ -49,7 +49,7 @@
     X(DELAY, "delay", "DURATION", NUMBER, 0, 60000,                                         \
       "if the grant is lost, wait this long before freeing it (default 5s)")                \
     X(MAX_HOLD, "max-hold", "DURATION", NUMBER, 100, 2500000000,                            \
-      "stop the command and release the lock after this time (default: no limit)")          \
+      "stop the command after this time (default: no limit, but 5m for a queue's item)")    \
     X(LABEL, "label", "TEXT", TEXT, 0, 0, "a text that `tidelock locks` shows for this holder") \
     X(SESSION_TIMEOUT, "session-timeout", "DURATION", NUMBER, 1000, 600000,                 \
       "session timeout (default 10s)")                                                      \
@@ -61,6 +61,9 @@
       "deliver an item again if its worker is silent this long (default: the session)")     \
     X(RETRY_DELAY, "retry-delay", "DURATION", NUMBER, 0, UINT32_MAX,                        \
       "delay after an item's first failure; it doubles up to 5 minutes (default 1s)")       \
+    X(MAX_ATTEMPTS, "max-attempts", "N", NUMBER, 1, UINT32_MAX,                             \
+      "keep an item as a dead letter after N failed attempts (default: no limit)")          \
+    X(ALL, "all", NULL, SWITCH, 0, 0, "select all dead letters")                            \
     X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                              \
       "exit status if another client holds the lock or is the leader (default 5)")          \
     X(QUIET, "quiet", NULL, SWITCH, 0, 0,                                                   \
@@ -71,7 +74,7 @@
     X(DIR, "dir", "D", TEXT, 0, 0, "the cluster's directory (default ./tidelock-dev)")      \
     X(SECURE, "secure", NULL, SWITCH, 0, 0,                                                 \
       "require TLS and authentication; creates keys and an access file in --dir")           \
-    X(BACKUP_DIR, "dir", "D", TEXT, 0, 0, "save to a timestamped file in this directory")   \
+    X(BACKUP_DIR, "dir", "D", TEXT, 0, 0, "write the files to this directory")              \
     X(BACKUP_KEEP, "keep", "24h,14d,8w", TEXT, 0, 0,                                        \
       "number of hourly, daily and weekly backups to keep in --dir")                        \
     X(BACKUP_ARCHIVE, "archive", "D", TEXT, 0, 0,                                           \
@@ -173,7 +176,7 @@
     X(CONTAINER, "container", NULL, SWITCH, 0, 0,                                           \
       "delete the node when its last child is deleted")                                     \
     X(TTL, "ttl", "DURATION", NUMBER, 1, TTL_MS_MAX,                                        \
-      "delete the node after this long without an update or `tidelock touch`")              \
+      "delete the node or key after this time; a write or `touch` renews a node")           \
     X(MIRROR_LEASE, "lease", "DURATION", NUMBER, 100, 10000,                                \
       "maximum time that an unresponsive mirror client can delay a write (default 1s)")     \
     X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \
@@ -210,13 +213,11 @@
       "group by clients, watches, paths, locks or recipes (default clients)")               \
     X(HOLDER, "client", "NAME|SESSION", TEXT, 0, 0,                                         \
       "only the locks that this client holds or waits for")                                 \
-    X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all manual pages to this directory")                 \
     X(DRY_RUN, "dry-run", NULL, SWITCH, 0, 0, "print the changes without applying them")    \
     X(ADMIN, "admin", NULL, SWITCH, 0, 0, "grant the user all permissions")                 \
     X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description to store with the user's new key")                         \
     X(CERT, "cert", "NAME", TEXT, 0, 0,                                                     \
       "identify the user by a client certificate issued to NAME (a URI or DNS name)")       \
-    X(KEY_TTL, "ttl", "DURATION", NUMBER, 1, TTL_MS_MAX, "the key expires after this time") \
     X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0,                                                \
       "where to write the access file (default NAME.access)")                               \
     X(NODE_ONLY, "only", NULL, SWITCH, 0, 0,                                                \

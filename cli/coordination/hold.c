@@ -22,6 +22,7 @@
 
 enum { GIVE_BACK_MS_MAX = 2000, LAST_WORDS_MS = 500, STOP_MS_DEFAULT = 20000 };
 enum { INTERRUPTED_MS_MAX = 5000 }; /* for a worker's command, which has had --stop-timeout */
+enum { LATE_SIGNAL_MS = 500 }; /* for a shutdown that has signalled a worker's command first */
 enum { VARIABLE_BYTES_MAX = 127 << 10 }; /* Linux allows 128 KiB, with the name */
 enum { HOLD_REFRESH_MS = 50 }; /* of the maximum hold time, which the command may lose to a wait */
 
@@ -45,7 +46,8 @@ struct holding {
     bool interrupted;               /* the command, by ^C */
     const char *outcome;            /* the field of that response */
     struct {                        /* of a worker */
-        bool is_unstarted, was_interrupted;
+        bool is_unstarted, was_interrupted, is_overdue;
+        uint64_t limit_ms;     /* when its command is overdue; 0: it has not started */
         uint64_t interrupt_ms; /* when its command gets SIGTERM; 0: no signal has arrived */
         uint64_t extend_ms;    /* when the next extension is due */
         bool is_extending;
@@ -330,7 +332,9 @@ static struct hold_release choose_release(const struct holding *h)
     const struct hold_worker *worker = h->kind->worker;
     const struct hold_end end = { .status = guardian_status(&h->guardian),
                                   .is_unstartable = guardian_exec_failed(&h->guardian),
-                                  .was_interrupted = h->work.was_interrupted };
+                                  .was_interrupted = h->work.was_interrupted,
+                                  .is_stopping = h->work.interrupt_ms != 0,
+                                  .is_overdue = h->work.is_overdue };
     struct hold_release release = { .function = h->kind->give_back, .outcome = h->kind->given_back };
 
     if (h->release.len > 0) release.function = (const char *) h->release.ptr;
@@ -457,21 +461,47 @@ static void extend_claim(struct holding *h, uint64_t now_ms)
     buf_fini(&params);
 }
 
+static void note_shutdown(struct holding *h, int signo, uint64_t now_ms)
+{
+    const bool is_gentle = signo == SIGINT && h->work.interrupt_ms == 0;
+
+    if (signo != SIGTERM && signo != SIGINT) return;
+    h->work.interrupt_ms =
+        now_ms + (is_gentle ? options_number(h->o, FLAG_STOP_TIMEOUT, STOP_MS_DEFAULT) : 0);
+}
+
 /* Returns the deadline of its next call, in milliseconds. */
 static uint64_t attend_worker(struct holding *h, int signo)
 {
     const uint64_t now_ms = clock_now_ms();
-    const uint64_t stop_ms = options_number(h->o, FLAG_STOP_TIMEOUT, STOP_MS_DEFAULT);
 
-    if (signo == SIGTERM || signo == SIGINT) {
-        h->work.interrupt_ms = h->work.interrupt_ms == 0 ? now_ms + stop_ms : now_ms;
-    }
-    if (h->work.interrupt_ms != 0 && now_ms >= h->work.interrupt_ms && !h->work.was_interrupted) {
-        h->work.was_interrupted = true;
-        guardian_signal(&h->guardian, SIGTERM);
+    note_shutdown(h, signo, now_ms);
+    if (h->work.limit_ms == 0) h->work.limit_ms = now_ms + h->kind->worker->limit_ms;
+    if (!h->work.was_interrupted && !h->work.is_overdue) {
+        h->work.was_interrupted = h->work.interrupt_ms != 0 && now_ms >= h->work.interrupt_ms;
+        h->work.is_overdue = !h->work.was_interrupted && now_ms >= h->work.limit_ms;
+        if (h->work.was_interrupted || h->work.is_overdue) guardian_signal(&h->guardian, SIGTERM);
     }
     extend_claim(h, now_ms);
-    return h->kind->worker->extend_ms == 0 ? UINT64_MAX : h->work.extend_ms;
+    const uint64_t extend_ms = h->kind->worker->extend_ms == 0 ? UINT64_MAX : h->work.extend_ms;
+
+    return now_ms < h->work.limit_ms && h->work.limit_ms < extend_ms ? h->work.limit_ms : extend_ms;
+}
+
+/* A service manager signals all processes, in any order, so the command may have ended first. */
+static void await_late_signal(struct holding *h)
+{
+    const bool is_likely = guardian_status(&h->guardian) == 128 + SIGTERM && !h->work.is_overdue;
+    const uint64_t until_ms = clock_now_ms() + (is_likely ? LATE_SIGNAL_MS : 0);
+
+    for (;;) {
+        for (int signo; (signo = next_signal(h)) != 0;) {
+            note_shutdown(h, signo, clock_now_ms());
+            h->work.was_interrupted |= signo == SIGTERM;
+        }
+        if (h->work.interrupt_ms != 0 || clock_now_ms() >= until_ms) return;
+        wait_for_anything(h, until_ms);
+    }
 }
 
 /* The first process has ended; others may run on. A ^C reached those of its group alone, and
@@ -512,6 +542,7 @@ static void keep(struct holding *h)
         wait_for_anything(h, until_ms);
     }
     if (h->work.is_extending) remote_withdraw(&h->work.extension);
+    if (h->kind->worker != NULL) await_late_signal(h);
 }
 
 static void on_grant_end(void *ctx, int code)

@@ -22,10 +22,12 @@ struct hold_end {
     int status; /* of the command; -1: it was not started */
     bool is_unstartable;
     bool was_interrupted; /* at a shutdown */
+    bool is_stopping;     /* a shutdown began before the command ended */
+    bool is_overdue;      /* it was stopped at the worker's limit_ms */
 };
 
-/* What a queue's worker does differently. A first signal lets its command finish. The command is
- * interrupted after --stop-timeout, or at a second signal. */
+/* What a queue's worker does differently. A first SIGINT lets its command finish. The command is
+ * interrupted after --stop-timeout, at a second SIGINT, or at SIGTERM. */
 struct hold_worker {
     void *ctx;
     int input; /* the command's standard input */
@@ -34,6 +36,7 @@ struct hold_worker {
     void (*choose_release)(void *ctx, const struct hold_end *end, struct hold_release *release);
     const char *extend; /* takes {path, token} */
     uint64_t extend_ms; /* how often it is called; 0: never */
+    uint64_t limit_ms;  /* for which the command may run */
     int claim_error;    /* set if the acquisition has failed */
 };
 

@@ -5,28 +5,36 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "cli/common/report.h"
 #include "cli/common/stderr_queue.h"
 #include "cli/coordination/hold.h"
+#include "core/base/escape.h"
 #include "core/base/os_file.h"
 
-enum { RETRY_DELAY_MS_DEFAULT = 1000, RETRY_DELAY_MS_MAX = 5 * 60000 };
+enum { RETRY_DELAY_MS_DEFAULT = 1000, MAX_HOLD_MS_DEFAULT = 5 * 60000 };
 
 struct item {
     const struct options *o;
     int input; /* a file in memory, so that a command need not read the item */
     uint64_t attempts;
+    struct escaped_text name; /* its ID, if it has one */
     bool was_claimed;
     int fatal_status; /* ends the worker */
 };
 
 static void pack_claim(struct buf *params, const struct options *o)
 {
-    pack_map(params, 1U + options_given(o, FLAG_CLAIM_LEASE));
+    pack_map(params,
+             1U + options_given(o, FLAG_CLAIM_LEASE) + options_given(o, FLAG_MAX_ATTEMPTS));
     pack_cstr(params, "path");
     pack_cstr(params, o->words[0]);
+    if (options_given(o, FLAG_MAX_ATTEMPTS)) {
+        pack_cstr(params, "max_attempts");
+        pack_uint(params, o->number[FLAG_MAX_ATTEMPTS]);
+    }
     if (!options_given(o, FLAG_CLAIM_LEASE)) return;
     pack_cstr(params, "lease");
     pack_uint(params, o->number[FLAG_CLAIM_LEASE]);
@@ -39,6 +47,7 @@ static bool prepare_command(void *ctx, const msgpack_object *claim, struct guard
     char text[PATH_BYTES_MAX];
 
     item->was_claimed = true;
+    item->name = escape_text(id.len > 0 ? id : rpc_bytes(rpc_member(claim, "item")));
     item->attempts = rpc_uint(rpc_member(claim, "attempts"), 1);
     snprintf(text, sizeof text, "%" PRIu64, item->attempts);
     (void) guardian_variable(g, "TIDELOCK_QUEUE_ATTEMPTS", text);
@@ -53,46 +62,50 @@ static bool prepare_command(void *ctx, const msgpack_object *claim, struct guard
     return false;
 }
 
-static uint64_t retry_delay_ms(const struct item *item)
+static uint64_t limit_ms(const struct options *o)
 {
-    const uint64_t first_ms =
-        options_number(item->o, FLAG_RETRY_DELAY, RETRY_DELAY_MS_DEFAULT);
-    const uint64_t limit_ms = first_ms > RETRY_DELAY_MS_MAX ? first_ms : RETRY_DELAY_MS_MAX;
-    const uint64_t doublings = item->attempts < 1    ? 0
-                               : item->attempts > 20 ? 20
-                                                     : item->attempts - 1;
-
-    return first_ms << doublings < limit_ms ? first_ms << doublings : limit_ms;
+    return options_number(o, FLAG_MAX_HOLD, MAX_HOLD_MS_DEFAULT);
 }
 
-static void choose_retry(const struct item *item, int status, struct hold_release *r)
+static void choose_retry(const struct item *item, const struct hold_end *end,
+                         struct hold_release *r)
 {
-    char error[64];
+    char error[96];
 
-    snprintf(error, sizeof error, "the command exited with status %d", status);
-    stderr_queue_put(item->o->command,
-                     "%s; the item is retried in %" PRIu64 " ms, if it has attempts left",
-                     error, retry_delay_ms(item));
+    if (end->is_overdue) {
+        snprintf(error, sizeof error,
+                 "the command exceeded its time limit of %g s (--max-hold)",
+                 (double) limit_ms(item->o) / 1000);
+    } else {
+        snprintf(error, sizeof error, "the command exited with status %d", end->status);
+    }
+    stderr_queue_put(item->o->command, "attempt %" PRIu64 " at the item %s has failed: %s",
+                     item->attempts, item->name.text, error);
     *r = (struct hold_release){ .function = "queue.retry",
                                 .outcome = "returned",
-                                .arguments_count = 2 };
+                                .arguments_count = 3 };
     pack_cstr(&r->arguments, "error");
     pack_cstr(&r->arguments, error);
-    pack_cstr(&r->arguments, "delay");
-    pack_uint(&r->arguments, retry_delay_ms(item));
+    pack_cstr(&r->arguments, "backoff");
+    pack_uint(&r->arguments,
+              options_number(item->o, FLAG_RETRY_DELAY, RETRY_DELAY_MS_DEFAULT));
+    pack_cstr(&r->arguments, "give_up");
+    pack_bool(&r->arguments, end->status == EX_DATAERR && !end->is_overdue);
 }
 
 /* A command that cannot be started would use up the attempts of every item. The status of an
- * interrupted command does not show whether it has finished, because it may trap SIGTERM. */
+ * interrupted command does not show whether it has finished, because it may trap SIGTERM. A failure
+ * during a shutdown may be due to the shutdown. */
 static void choose_release(void *ctx, const struct hold_end *end, struct hold_release *r)
 {
     struct item *item = ctx;
 
     if (end->is_unstartable) item->fatal_status = end->status;
-    if (end->status == 0 && !end->was_interrupted) {
+    if (end->status == 0 && !end->was_interrupted && !end->is_overdue) {
         *r = (struct hold_release){ .function = "queue.done", .outcome = "done" };
-    } else if (end->status > 0 && !end->was_interrupted && !end->is_unstartable) {
-        choose_retry(item, end->status, r);
+    } else if (end->is_overdue ||
+               (end->status > 0 && !end->is_stopping && !end->is_unstartable)) {
+        choose_retry(item, end, r);
     } else {
         *r = (struct hold_release){ .function = "queue.give_back",
                                     .outcome = "returned",
@@ -125,6 +138,7 @@ int queue_item_run(const struct options *o)
         .choose_release = choose_release,
         .extend = "queue.extend",
         .extend_ms = options_number(o, FLAG_CLAIM_LEASE, 0) / 3,
+        .limit_ms = limit_ms(o),
     };
     const struct hold_kind claim = {
         .take = "queue.claim",

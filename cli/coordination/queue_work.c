@@ -39,6 +39,7 @@ _Noreturn static void run_child(const struct worker *w, const struct slot *slot,
 {
     setpgid(0, 0);
     signal(SIGTERM, SIG_DFL);
+    signal(SIGINT, SIG_DFL);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigprocmask(SIG_SETMASK, &w->inherited_mask, NULL);
     if (getppid() != parent) _exit(0);
@@ -46,11 +47,12 @@ _Noreturn static void run_child(const struct worker *w, const struct slot *slot,
     _exit(queue_item_run(w->o));
 }
 
+/* With SIGINT, so that a child can tell it from a SIGTERM to all processes, which also hits its command. */
 static void stop(struct worker *w)
 {
     w->is_stopping = true;
     for (size_t i = 0; i < w->count; i++) {
-        if (w->slots[i].pid != 0) kill(w->slots[i].pid, SIGTERM);
+        if (w->slots[i].pid != 0) kill(w->slots[i].pid, SIGINT);
     }
 }
 
@@ -88,7 +90,8 @@ static void child_ended(struct worker *w, struct slot *slot, int wait_status)
     slot->pid = 0;
     slot->pause_ms = status == 0 ? 0 : longer_ms < PAUSE_MS_MAX ? longer_ms : PAUSE_MS_MAX;
     w->running--;
-    if (status != 0 && status != QUEUE_ITEM_TRY_AGAIN && status != 128 + SIGTERM)
+    if (status != 0 && status != QUEUE_ITEM_TRY_AGAIN && status != 128 + SIGTERM &&
+        status != 128 + SIGINT)
         fail(w, status);
 }
 

@@ -9,6 +9,7 @@
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/diagnose/lock_rows.h"
+#include "cli/diagnose/queue_status.h"
 #include "cli/diagnose/why_slow.h"
 #include "core/base/errors.h"
 #include "core/base/escape.h"
@@ -28,6 +29,7 @@ struct why {
     int node_code;
     msgpack_unpacked locks; /* nil if the leader is too old to list them */
     struct buf child, text;
+    struct buf queue; /* its status, if it is one and the user may query it */
 };
 
 /* --- requests --- */
@@ -93,7 +95,9 @@ static const char *kind_of_node(struct why *w)
     if (!w->node.exists) return "not held or awaited";
     if (w->node.children == 0) return "a node";
     if (stat_child(w, BYTES_LIT(".versions")).exists) return "a configuration";
-    if (stat_child(w, BYTES_LIT("items")).exists) return "a queue";
+    if (stat_child(w, BYTES_LIT("items")).exists ||
+        stat_child(w, BYTES_LIT(".meta/ids")).exists)
+        return "a queue";
     return is_shedlock(w) ? "a ShedLock lock, which is held; its data names the host"
                           : "a node";
 }
@@ -139,7 +143,12 @@ static void put_plain(struct why *w, const msgpack_object *lock, struct bytes ki
 {
     escape_put(&w->text, bytes_str(w->path));
     buf_printf(&w->text, " is %.*s\n", PRINTED(kind));
-    if (lock != NULL) lock_put_parties(&w->text, "", &w->locks.data, lock, &w->owners);
+    buf_put_bytes_raw(&w->text, buf_bytes(&w->queue));
+    if (w->queue.len > 0)
+        buf_put_text(&w->text, "`tidelock queue status` lists its failed items\n");
+    if (lock != NULL && (w->queue.len == 0 || field_uint(lock, "holder_count") > 0 ||
+                         field_uint(lock, "waiter_count") > 0))
+        lock_put_parties(&w->text, "", &w->locks.data, lock, &w->owners);
     locks_put_deadlocks(&w->text, &w->locks.data);
     if (w->node.exists) put_node(w);
     if (w->locks.data.type == MSGPACK_OBJECT_MAP)
@@ -168,6 +177,7 @@ static void put_json(struct why *w, const msgpack_object *lock, struct bytes kin
     buf_put_bytes_raw(out,
                       w->node.json.len > 0 ? buf_bytes(&w->node.json) : BYTES_LIT("null"));
     put_member(out, "lock", lock);
+    if (w->queue.len > 0) buf_printf(out, ",\"queue\":%.*s", PRINTED(buf_bytes(&w->queue)));
     put_member(out, "deadlocks", rpc_member(&w->locks.data, "deadlocks"));
     put_member(out, "complete", rpc_member(&w->locks.data, "complete"));
     buf_put_text(out, "}\n");
@@ -200,6 +210,8 @@ static int tell(struct why *w)
         return ask_fail(w->o, w->node_code, after_stat.message);
     if (lock != NULL) lock_put_kind(&kind, lock);
     else buf_put_text(&kind, kind_of_node(w));
+    if (bytes_equal(buf_bytes(&kind), BYTES_LIT("a queue")))
+        (void) queue_status_fetch(w->o, &w->remote, &w->queue);
     (w->o->json ? put_json : put_plain)(w, lock, buf_bytes(&kind));
     buf_fini(&kind);
     return report_write(w->o->command, buf_bytes(&w->text));
@@ -221,6 +233,7 @@ int command_why(const struct options *o)
     msgpack_unpacked_destroy(&w.locks);
     buf_fini(&w.node.json);
     buf_fini(&w.child);
+    buf_fini(&w.queue);
     buf_fini(&w.text);
     return status;
 }

@@ -214,7 +214,7 @@ int command_man(const struct options *o)
 {
     struct buf page = { 0 };
 
-    if (options_given(o, FLAG_MAN_DIR)) return write_all(o, o->text[FLAG_MAN_DIR]);
+    if (options_given(o, FLAG_BACKUP_DIR)) return write_all(o, o->text[FLAG_BACKUP_DIR]);
     if (o->words_count == 0) {
         put_overview(&page, o->table);
     } else {

@@ -50,7 +50,7 @@ allowed() {
     core/server/clients) echo "$service core/backup" ;;
     core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
     core/server/clients/zookeeper) echo "$service core/sasl core/jute" ;;
-    core/server/admin) echo "$machine $lua $loop core/tls core/health core/history core/server/peers core/server/clients" ;;
+    core/server/admin) echo "$machine $lua $loop core/rpc core/tls core/health core/history core/server/peers core/server/clients" ;;
     core/server) echo "$service core/rpc core/sasl core/jute core/backup core/replica core/log core/server/peers \
 core/archive core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     core/offline) echo "$service core/sasl core/backup core/archive core/replica core/log core/paxos" ;;

@@ -142,6 +142,16 @@ groups:
           summary: "{{ $labels.path }} has used {{ $value | humanizePercentage }} of its quota."
           description: Delete nodes, or raise the limit with `tidelock quota`.
           runbook_url: docs/operations/alerts.md#tidelockquotaisnearlyusedup
+      - alert: TidelockQueueIsStuck
+        expr: >
+          group by (job, namespace, path) (
+            tidelock_queue_oldest_item_seconds > 900 or tidelock_queue_items{state="dead"} > 0)
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The queue {{ $labels.path }} has dead letters, or items that no worker takes."
+          description: Run `tidelock queue status` with its path.
+          runbook_url: docs/operations/alerts.md#tidelockqueueisstuck
       # tidelock_backup_time_seconds is absent until the first backup. The value is then -1.
       - alert: TidelockHasNoFreshBackup
         expr: >

@@ -11,6 +11,7 @@
 #include "core/server/admin/metrics.h"
 #include "core/server/admin/note_kinds.h"
 #include "core/server/admin/page.h"
+#include "core/server/admin/queues.h"
 #include "core/server/admin/http_conn.h"
 #include "core/server/loop/stats.h"
 #include "core/server/peers/notes.h"
@@ -411,6 +412,7 @@ void admin_start(struct admin *a, struct driver *driver, const char *data,
                  const char *state)
 {
     a->driver = driver;
+    a->queues = mem_zalloc(sizeof *a->queues);
     a->system.data = data;
     a->system.state = state;
     peer_notes_listen(driver_peers(driver), on_note, a);
@@ -425,7 +427,9 @@ void admin_stop(struct admin *a)
 void admin_close(struct admin *a)
 {
     if (a->driver != NULL) peer_notes_listen(driver_peers(a->driver), NULL, NULL);
+    if (a->queues != NULL) queues_free(a->queues);
     a->driver = NULL;
+    a->queues = NULL;
     uv_close((uv_handle_t *) &a->reports, NULL);
     if (a->listening) uv_close((uv_handle_t *) &a->listener, NULL);
     if (a->path_listening) uv_close((uv_handle_t *) &a->path_listener, NULL);

@@ -42,6 +42,7 @@ struct admin {
     struct system_look system;
     bool looked; /* a refresh of `system` was started for a metrics request */
     struct cluster_health cluster;
+    struct queues *queues; /* owned, while there is a driver */
     /* When a failed login was last written to the audit log, or 0 if never. */
     uint64_t bad_key_ms;
     uint64_t lookups; /* a counter that gives each session lookup and each fetch its ID */

@@ -3,6 +3,7 @@
 #include "core/machine/script.h"
 #include "core/server/admin/api_fields.h"
 #include "core/server/admin/api_locks.h"
+#include "core/server/admin/queues.h"
 #include "core/server/admin/api_maintenance.h"
 #include "core/server/admin/api_sessions.h"
 #include "core/server/admin/api_tree.h"
@@ -176,6 +177,7 @@ static const struct route {
     { "/api/holds", NEEDS_MONITOR | NEEDS_LEADER, api_holds },
     { "/api/locks", NEEDS_MONITOR | NEEDS_LEADER, api_locks },
     { "/api/deadlocks", NEEDS_MONITOR | NEEDS_LEADER, api_deadlocks },
+    { "/api/queues", NEEDS_MONITOR | NEEDS_LEADER, api_queues },
     { "/api/waiting", NEEDS_MONITOR | NEEDS_LEADER, api_waiting },
     { "/api/recipes", NEEDS_MONITOR | NEEDS_LEADER | TAKES_SERVER, put_functions },
     { "/api/clients", NEEDS_MONITOR, api_clients },

@@ -92,12 +92,19 @@ static void put_escaped(struct buf *out, struct bytes text)
 void metrics_put_by(struct metrics_out *o, const char *label, struct bytes name,
                     double value)
 {
+    metrics_put_by_and(o, label, name, "", value);
+}
+
+void metrics_put_by_and(struct metrics_out *o, const char *label, struct bytes name,
+                        const char *others, double value)
+{
     struct buf labels = { 0 };
 
     buf_put_text(&labels, label);
     buf_put_text(&labels, "=\"");
     put_escaped(&labels, name);
-    buf_put(&labels, "\"", 2); /* including the NUL */
+    buf_printf(&labels, "\"%s", others);
+    buf_put_u8(&labels, 0);
     metrics_put(o, value, (const char *) labels.ptr);
     buf_fini(&labels);
 }

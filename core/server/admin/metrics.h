@@ -2,8 +2,8 @@
  * docs/reference/metrics.md are generated from it.
  *
  * A metric is a count, is 0 or 1, or has a name that ends in its unit (seconds, bytes,
- * slots). Labels must have few enough values for a scraper: methods, members, functions or
- * quotas, but never sessions, clients or arbitrary paths. The build fails if
+ * slots). Labels must have few enough values for a scraper: methods, members, functions,
+ * quotas or queues, but never sessions, clients or arbitrary paths. The build fails if
  * metrics_values.c computes no value for a row. */
 #ifndef CORE_SERVER_ADMIN_METRICS_H
 #define CORE_SERVER_ADMIN_METRICS_H
@@ -114,6 +114,11 @@
     M(GAUGE, quota_bytes, "path",                                                          \
       "Size of the data that counts towards the quota on `path`.")                         \
     M(GAUGE, quota_bytes_limit, "path", "The quota's limit on data size, if it has one.")  \
+    M(GAUGE, queue_items, "path, state",                                                   \
+      "Items of a queue that are `ready`, `claimed`, `abandoned`, `delayed` or `dead`. "   \
+      "Leader only.")                                                                      \
+    M(GAUGE, queue_oldest_item_seconds, "path",                                            \
+      "Time for which a queue's oldest ready item has waited. Leader only.")               \
     M(COUNTER, recipe_calls, "function",                                                   \
       "Recipe calls that this server has run as the leader.")                              \
     M(COUNTER, recipe_errors, "function", "Failures of this recipe function.")             \
@@ -198,6 +203,9 @@ void metrics_put(struct metrics_out *o, double value, const char *labels);
  * bytes. */
 void metrics_put_by(struct metrics_out *o, const char *label, struct bytes name,
                     double value);
+/* The same, followed by `others`: further labels in the Prometheus format, each after a comma. */
+void metrics_put_by_and(struct metrics_out *o, const char *label, struct bytes name,
+                        const char *others, double value);
 struct counter_times;
 /* Writes a histogram. `labels` is text in the Prometheus format without the braces, or
  * "". */

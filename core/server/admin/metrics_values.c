@@ -10,6 +10,7 @@
 #include "core/history/store.h"
 #include "core/server/admin/admin.h"
 #include "core/server/admin/metrics.h"
+#include "core/server/admin/queues.h"
 #include "core/server/clients/own_facts.h"
 #include "core/server/setup/version.h"
 #include "core/server/loop/stats.h"
@@ -87,11 +88,13 @@ static uint64_t count_voters(const struct admin *a)
 /* --- quotas and recipes --- */
 
 /* A series whose name is private gets a number instead, so that alerts work without a key. */
+#define HIDDEN_NAME "(hidden %zu)"
+
 static void put_hidden(struct metrics_out *o, const char *label, size_t index, double value)
 {
     char name[32];
 
-    snprintf(name, sizeof name, "(hidden %zu)", index + 1);
+    snprintf(name, sizeof name, HIDDEN_NAME, index + 1);
     metrics_put_by(o, label, bytes_str(name), value);
 }
 
@@ -112,6 +115,32 @@ static void put_by_function(struct metrics_out *o, size_t index, struct bytes na
     if (is_built_in(recipe) || viewer_sees_counters(o->viewer, recipe, function))
         metrics_put_by(o, "function", name, value);
     else put_hidden(o, "function", index, value);
+}
+
+static void put_queue(struct metrics_out *o, const struct queue_row *row, struct bytes name)
+{
+    if (o->metric == METRIC_queue_oldest_item_seconds)
+        return metrics_put_by(o, "path", name, (double) row->oldest_ms / 1000);
+    metrics_put_by_and(o, "path", name, ",state=\"ready\"", (double) row->ready);
+    metrics_put_by_and(o, "path", name, ",state=\"claimed\"", (double) row->claimed);
+    metrics_put_by_and(o, "path", name, ",state=\"abandoned\"", (double) row->abandoned);
+    metrics_put_by_and(o, "path", name, ",state=\"delayed\"", (double) row->delayed);
+    metrics_put_by_and(o, "path", name, ",state=\"dead\"", (double) row->dead);
+}
+
+static void put_queues(struct metrics_out *o, const struct admin *a)
+{
+    if (o->metric == METRIC_queue_items)
+        queues_refresh(a->queues, a->driver); /* the first of the two */
+    for (size_t i = 0; i < a->queues->count; i++) {
+        const struct queue_row *row = &a->queues->rows[i];
+        const struct bytes path = buf_bytes(&row->path);
+        char hidden[32];
+
+        snprintf(hidden, sizeof hidden, HIDDEN_NAME, i + 1);
+        if (row->is_known)
+            put_queue(o, row, viewer_sees_path(o->viewer, path) ? path : bytes_str(hidden));
+    }
 }
 
 static void put_quotas(struct metrics_out *o, const struct admin *a)
@@ -461,6 +490,10 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_quota_bytes:
     case METRIC_quota_bytes_limit:
         return put_quotas(o, a);
+    case METRIC_queue_items:
+    case METRIC_queue_oldest_item_seconds:
+        if (r.serving) put_queues(o, a);
+        return;
     case METRIC_recipe_calls:
     case METRIC_recipe_errors:
     case METRIC_recipe_run_seconds:

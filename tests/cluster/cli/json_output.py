@@ -47,6 +47,9 @@ call lock.acquire '{{"path": "/gone"}}'
 - elect /election -- true
 ~ elect /election -- {tidelock} elect /election --observe -o json
 call queue.add '{{"path": "/queue", "value": "1"}}'
+queue status /queue
+queue dead /queue
+queue requeue /queue --all
 ~ queue work /queue -- echo 1
 config put /config one
 config put /config two

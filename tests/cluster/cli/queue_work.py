@@ -2,13 +2,14 @@
 worker loops do."""
 import json
 import os
+import signal
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import FAILED, cli, fails  # noqa: E402
-from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, is_alive,  # noqa: E402
-                      make_folder, rule, run, same, wait_for)
+from tidelock import (TIDELOCK, Cluster, Connection, Session, adopt, begin,  # noqa: E402
+                      is_alive, make_folder, rule, run, same, wait_for)
 
 begin(180)
 cluster = Cluster(1)
@@ -172,6 +173,55 @@ def the_worker_survives_an_ended_session_and_a_killed_server():
     let_finish("g")
     wait_for(lambda: "g 1 data of g" in lines("/f") and is_empty("/f"), "both are done", 60)
     stop(worker)
+
+
+def descendants(pid):
+    with open("/proc/%d/task/%d/children" % (pid, pid), encoding="ascii") as file:
+        return [each for child in map(int, file.read().split())
+                for each in [child, *descendants(child)]]
+
+
+@rule
+def a_sigterm_to_all_processes_uses_no_attempt_and_finishes_nothing():
+    for path, trap in (("/all", ""), ("/all-trap", 'trap "exit 0" TERM; ')):
+        add(path, "all", max_attempts=1)
+        os.mkfifo("." + path)
+        worker = start(path, trap + "echo >>.%s.log; read x <>.%s" % (path, path))
+        wait_for(lambda path=path: len(lines(path)) == 2, "the command runs")
+        for pid in [*descendants(worker.pid), worker.pid]:
+            if is_alive(pid):
+                os.kill(pid, signal.SIGTERM)
+        same(worker.wait(30), 0, "the worker's exit status")
+        same(query("queue.state", path)["size"], 1, "the ready items")
+
+
+@rule
+def a_worker_bounds_its_time_and_attempts_and_the_operator_sees_why():
+    add("/g", "hangs", "invalid")
+    worker = start("/g", '[ $TIDELOCK_QUEUE_ID = hangs ] || exit 65; trap "exit 0" TERM; sleep 60',
+                   "--max-hold", "1s", "--max-attempts", "2", "--retry-delay", "0")
+    wait_for(lambda: query("queue.state", "/g").get("dead") == 2, "both are dead letters")
+    stop(worker)
+    letters = json.loads(cli("queue", "dead", "/g", "-o", "json")[1])["items"]
+    same([[letter["id"], letter["attempts"], letter["error"]] for letter in letters],
+         [["hangs", 2, "the command exceeded its time limit of 1 s (--max-hold)"],
+          ["invalid", 1, "the command exited with status 65"]])
+    assert "2 dead" in cli("why", "/g")[1]
+    same(cli("queue", "requeue", "/g")[0], 2, "the status without IDs")
+    same(cli("queue", "requeue", "/g", "hangs", "unknown")[:2], (4, "requeued: 1\n"))
+    same(cli("queue", "requeue", "/g", "--all")[:2], (0, "requeued: 1\n"))
+    same(cli("queue", "status", "/missing")[0], 4, "the status without a queue")
+
+
+@rule
+def the_status_lists_an_item_that_is_backing_off_as_text():
+    add("/h", "h")
+    session = Session([cluster.servers], 60000)
+    claim = session.write("call", "queue.claim", {"path": "/h"})["value"]
+    session.write("call", "queue.retry", {**claim, "delay": 3600000, "error": "a\x1b\nb"})
+    text = cli("queue", "status", "/h")[1]
+    for part in ("1 delayed", "h: retried in", "value: data of h", "last error: a\\x1b\\nb\n"):
+        assert part in text, text
 
 
 @rule

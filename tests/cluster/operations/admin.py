@@ -122,7 +122,10 @@ def names_of_users_stay_within_their_label() -> None:
     session = Session([clients[node]], 60000)
     path = '/a"} 1 \\x'
     session.write("quota.set", path, nodes=5)
+    session.write("call", "queue.add", {"path": path + "/q", "value": "without a worker"})
     text = SECURITY.metrics("127.0.0.1:%d" % admins[node])
+    assert 'tidelock_queue_items{path="/a\\"} 1 \\\\x/q",state="ready"} 1\n' in text, text
+    assert 'tidelock_queue_oldest_item_seconds{path="/a' in text, text
     assert 'tidelock_quota_nodes_limit{path="/a\\"} 1 \\\\x"} 5\n' in text, text
     for line in text.splitlines():
         assert re.match(r'# (HELP|TYPE) |[a-z_]+(\{([a-z]+="([^"\\]|\\.)*",?)+\})? [-+.0-9e]+$',

@@ -17,7 +17,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from secured import Secured  # noqa: E402
 from tidelock import PATIENT, Server, begin, rule, run, same, wait_for  # noqa: E402
 
-MONITORED = ["holds", "locks", "deadlocks", "waiting", "clients", "care", "busy", "recipes"]
+MONITORED = ["holds", "locks", "deadlocks", "waiting", "clients", "care", "busy", "recipes",
+             "queues"]
 
 begin(120)
 cluster = Secured(3, "--admin-data", "yes", *PATIENT)
@@ -173,6 +174,15 @@ def a_connection_is_audited_once_for_each_key_and_only_a_wrong_key_as_bad() -> N
     same(logins(), [("web", "ok"), ("oncall", "ok"), ("web", "ok")])
     wait_for(lambda: get("/", "Bearer wrong", 1)[0] == 401 and len(logins()) > 3, "the wrong key")
     same(logins()[3][1], "bad_key")
+
+
+@rule
+def the_queues_hide_the_paths_that_the_user_may_not_read() -> None:
+    cluster.cli("call", "queue.add", '{"path": "/apps/secret/q", "value": "x"}', check=True)
+    for user, path in (("ann", "/apps/secret/q"), ("oncall", "(hidden)")):
+        same([(q["path"], q["ready"]) for q in api("queues", user, 0)["queues"]], [(path, 1)])
+    text = "".join(str(get("/metrics", bearer("oncall"), server)[1]) for server in range(3))
+    assert 'tidelock_queue_items{path="(hidden 1)"' in text and "secret/q" not in text, text
 
 
 @rule

@@ -68,7 +68,7 @@ def contention_ranks_first_and_a_lock_has_a_link():
     sessions[0].write("call", "election.campaign", {"path": "/leader", "value": "a"})
     wait_in(sessions[1], "election.campaign", "/leader", value="b")
     wait_in(sessions[2], "queue.claim", "/idle")
-    show("locks", "/idle queue waits", "/leader election waits")
+    show("locks", "/idle queue waits", "/leader election waits", "/idle 0 0 0 0 0 1")
     token = sessions[0].write("call", "lock.acquire", {"path": "/hot2"})["value"]["token"]
     sessions[0].write("call", "lock.release", {"path": "/hot2", "token": token})
     sessions[0].write("call", "lock.acquire", {"path": "/hot", "label": "<b>order 7</b>"})

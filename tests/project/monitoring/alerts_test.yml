@@ -148,6 +148,22 @@ tests:
           - exp_labels: { severity: ticket, path: /a }
             exp_annotations: { summary: "/a has used 90% of its quota." }
 
+  - name: queues
+    interval: 1m
+    input_series:
+      - { series: 'tidelock_queue_oldest_item_seconds{path="/old"}', values: "1000x10" }
+      - { series: 'tidelock_queue_items{path="/dead", state="dead"}', values: "1x10" }
+      - { series: 'tidelock_queue_oldest_item_seconds{path="/busy"}', values: "60x10" }
+      - { series: 'tidelock_queue_items{path="/busy", state="ready"}', values: "5000x10" }
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: TidelockQueueIsStuck
+        exp_alerts:
+          - exp_labels: { severity: ticket, path: /old }
+            exp_annotations: { summary: "The queue /old has dead letters, or items that no worker takes." }
+          - exp_labels: { severity: ticket, path: /dead }
+            exp_annotations: { summary: "The queue /dead has dead letters, or items that no worker takes." }
+
   - name: a backup that becomes too old, and a job that scrapes no voters
     interval: 1m
     input_series:

@@ -59,7 +59,17 @@ async function waitingCalls() {
 }
 
 /** @type {() => Promise<Content>} */
+async function queues() {
+  const l = await list('queues', 'queues');
+  return [l.complete ? '' : el('p', { class: 'warn' }, 'There may be more: the leader is still searching for queues, or there are too many.'),
+    pagedTable(l, ['/path', '#ready', '#oldest', '#claimed', '#abandoned', '#delayed', '#dead', '#idle workers'],
+      x => [lockLink(text(x.path)), count(x.ready), x.ready ? duration(x.oldest_ms) : '', count(x.claimed), count(x.abandoned), count(x.delayed),
+        el('span', { class: x.dead ? 'warn' : '' }, count(x.dead)), count(x.waiting)], 'No queue has items or workers.'),
+    l.rows.length ? note('To list the failed items of a queue, run tidelock queue status with its path.') : ''];
+}
+
+/** @type {() => Promise<Content>} */
 const locksTab = () => Promise.all([
   byId('filter').value ? note('On this tab, the filter does not search the names and addresses of clients.') : '',
   cardOf('Latest deadlocks', deadlocks), cardOf('Holders and waiters', holdersAndWaiters),
-  cardOf('Hottest locks', hottestLocks), cardOf('Waiting calls of all recipes', waitingCalls)]);
+  cardOf('Hottest locks', hottestLocks), cardOf('Queues', queues), cardOf('Waiting calls of all recipes', waitingCalls)]);
