@@ -62,6 +62,7 @@ int command_why(const struct options *o);
 int command_session_list(const struct options *o);
 int command_session_end(const struct options *o);
 int command_restart(const struct options *o);
+int command_init(const struct options *o);
 int command_transfer(const struct options *o);
 int command_upgrade_status(const struct options *o);
 int command_upgrade_finish(const struct options *o);

@@ -20,9 +20,17 @@ local NO_DELAY <const> = { delay = 0 }
 
 local function highest(tx, path)
   local text <const> = tx:get(path)
-  if not text then return 0 end
+  if not text then return nil end
   return math.tointeger(tonumber(text:match("^last (%d+)$"))) or
          tx:fail(("%s is not an ID sequence: the node has other data"):format(path), { code = "wrong_kind" })
+end
+
+-- A restore or a recovery may have lost the whole sequence.
+local function skipped(tx, path)
+  return tx.skipped_ids or
+         tx:fail(path .. " may have issued numbers in writes that a restore or recovery has lost: an " ..
+                 "administrator must run `tidelock set /tidelock/skipped-ids N`, where N is at least " ..
+                 "the highest such number, or 0")
 end
 
 id.about.next = {
@@ -38,7 +46,7 @@ function id.next(tx, args)
   tx:overdraft("data")
   tx:check_kind(args.path, "id")
   tx:reserve(args.path)
-  local count <const>, before <const> = args.count or 1, highest(tx, args.path)
+  local count <const>, before <const> = args.count or 1, highest(tx, args.path) or skipped(tx, args.path)
   if before > math.maxinteger - count then
     tx:fail("the ID sequence has run out of numbers", { code = "overflow", last = before })
   end
@@ -109,7 +117,7 @@ id.about.state = {
 function id.state(tx, args)
   tx:check_kind(args.path, "id")
   if not tx:exists(args.path) then return nil end
-  return { last = highest(tx, args.path), leased = tx:count(args.path .. "/leases"),
+  return { last = highest(tx, args.path) or 0, leased = tx:count(args.path .. "/leases"),
            waiting = tx:waiting(args.path) }
 end
 

@@ -2,7 +2,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "cli/backup/choice.h"
 #include "cli/backup/reader.h"
 #include "cli/backup/scheduled.h"
 #include "cli/backup/save.h"
@@ -188,12 +190,28 @@ static int judge_quotas(const struct options *o, struct census *c)
     return status;
 }
 
+static int download_if_missing(const struct options *o)
+{
+    static struct backup_choice c;
+
+    if (strcmp(o->words[0], "-") == 0 || access(o->words[0], F_OK) == 0) return 0;
+    c = (struct backup_choice){ .o = o, .needs_offsite = true };
+    c.target.accepts_loss = options_given(o, FLAG_ACCEPT_LOSS);
+    const int status = backup_choose(&c, o->words[0]);
+
+    /* Otherwise a repetition would not download the rest of the archive. */
+    if (status != 0 && c.entry.state == CATALOG_BACKUP) (void) unlink(c.path);
+    offsite_fini(&c.offsite);
+    return status;
+}
+
 int command_backup_verify(const struct options *o)
 {
     struct backup_file f;
     struct census census;
-    int status = backup_file_open(&f, o, o->words[0]);
+    int status = download_if_missing(o);
 
+    if (status == 0) status = backup_file_open(&f, o, o->words[0]);
     if (status != 0) return status;
     census_init(&census);
     status = read_all(&f, &census);

@@ -59,7 +59,8 @@
 #define BACKUP_VERIFY_HELP                                                                  \
     "Reads the whole backup, counts its nodes, bytes and quotas, and compares the\n"        \
     "results with the totals that are recorded in the backup. If the backup is truncated\n" \
-    "or corrupt, prints the position of the damage and exits with status 1."
+    "or corrupt, prints the position of the damage and exits with status 1. A file that\n"  \
+    "the host's backup directory lacks is first downloaded, with its archive."
 
 #define BACKUP_REHEARSE_HELP                                                                \
     "Run this command as root on a host that uploads its backups. It downloads the newest\n" \

@@ -285,16 +285,21 @@ static int repeat_upload(const struct offsite *s, const struct offsite_run *t,
     return 0;
 }
 
+/* Repeats the unfinished uploads whose names have this ending. */
 static int repeat_uploads(const struct offsite *s, const struct offsite_run *t,
-                          const char *command)
+                          const char *command, const char *ending)
 {
     struct buf list = { 0 };
     struct offsite_path path;
     int status = 0;
 
     read_file(path_of(s->backups, UPLOADING).text, &list);
-    for (struct bytes rest = buf_bytes(&list); status == 0 && next_path(&rest, &path);)
-        status = repeat_upload(s, t, command, path.text);
+    for (struct bytes rest = buf_bytes(&list); status == 0 && next_path(&rest, &path);) {
+        const size_t len = strlen(path.text);
+
+        if (len >= strlen(ending) && strcmp(path.text + len - strlen(ending), ending) == 0)
+            status = repeat_upload(s, t, command, path.text);
+    }
     buf_fini(&list);
     return status;
 }
@@ -350,7 +355,7 @@ int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *c
     if (status == 0) status = offsite_list(s, t);
     if (status == 0) status = expect_listed(s, t->o, name);
     if (status == 0 && s->archive[0] != '\0') status = upload_archive(s, t, command);
-    if (status == 0) status = repeat_uploads(s, t, command);
+    if (status == 0) status = repeat_uploads(s, t, command, "");
     if (lock >= 0) close(lock);
     return status;
 }
@@ -361,6 +366,8 @@ int offsite_upload_archive(struct offsite *s, const struct offsite_run *t)
     int status = offsite_list(s, t);
 
     if (status == 0 && offsite_count(s) > 0) status = upload_archive(s, t, s->upload);
+    /* The backup job may be uploading its backup, for which it needs no lock. */
+    if (status == 0) status = repeat_uploads(s, t, s->upload, ".archive");
     if (lock >= 0) close(lock);
     return status;
 }

@@ -24,6 +24,12 @@
     "Just reinstall the previous version, one server at a time. The format level\n"         \
     "cannot be lowered, so the command always fails and says what to do instead.\n"
 
+#define INIT_HELP                                                                           \
+    "Run this command once, after you have started every server in `members`. It waits\n"   \
+    "for them for a minute, or for --timeout. If a server already belongs to a cluster,\n"  \
+    "it changes nothing. -o json prints {\"created\"}. Keep it out of start scripts: after\n" \
+    "a loss of the data, it would create an empty cluster."
+
 #define TRANSFER_HELP                                                                       \
     "Transfers leadership to the server given with --node, or by default to any\n"          \
     "up-to-date server. Requests that arrive during the transfer wait for the new leader\n" \

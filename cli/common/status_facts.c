@@ -35,6 +35,7 @@ void status_facts_read(const msgpack_object *status, struct server_facts *s)
         .boot_faults = (uint32_t) field_uint(status, "boot_faults"),
         .disk_low = field_is_true(status, "disk_low"),
         .bundle_outdated = field_is_true(status, "bundle_outdated"),
+        .keys_suspended = field_is_true(status, "keys_suspended"),
         .rehearsal_failed = field_is_true(status, "rehearsal_failed"),
     };
     for (struct items each = field_items(status, "failing_timers"); items_next(&each);)

@@ -38,9 +38,12 @@ static bool bundle_has(const struct deploy_dir *d, const char *host, const char 
     return found;
 }
 
-bool apply_has_rebuild(const struct deploy_dir *d)
+const char *apply_find_rebuilder(const struct deploy_dir *d)
 {
-    return d->count > 0 && bundle_has(d, d->hosts[0], "rebuild");
+    for (size_t i = 0; i < d->count; i++) {
+        if (bundle_has(d, d->hosts[i], "rebuild-hosts")) return d->hosts[i];
+    }
+    return NULL;
 }
 
 /* The host that rebuilds the cluster goes first, and so does one that replaces a server, because that

@@ -9,8 +9,8 @@
 
 #include "cli/deploy/directory.h"
 
-/* True if the bundles ask for a restore or a recovery. */
-bool apply_has_rebuild(const struct deploy_dir *d);
+/* The host whose bundle asks for a restore or a recovery, or NULL. */
+const char *apply_find_rebuilder(const struct deploy_dir *d);
 int apply_bundles(const struct deploy_dir *d);
 int apply_print(const struct deploy_dir *d);
 

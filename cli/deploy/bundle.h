@@ -51,6 +51,7 @@ enum { HOST_BUNDLE_VALUE_MAX = 8192 };
     X(rebuild_on, "rebuild-on", false)                                                     \
     X(rebuild_hosts, "rebuild-hosts", false)                                               \
     X(rebuild_from, "rebuild-from", false)                                                 \
+    X(rebuild_key, "rebuild-key", false)                                                   \
     X(rebuild_flags, "rebuild-flags", false)                                               \
     X(cluster, "cluster", true)                                                            \
     X(data, "data", true)                                                                  \

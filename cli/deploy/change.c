@@ -17,6 +17,7 @@
 #include "cli/deploy/members.h"
 #include "cli/deploy/settings.h"
 #include "cli/deploy/steps.h"
+#include "core/access/key.h"
 #include "core/tls/cert_generate.h"
 
 /* After the initial hosts have changed, a host without data must never create a cluster. */
@@ -139,13 +140,44 @@ static int expect_leader(const struct options *o)
     return CLI_NO_QUORUM;
 }
 
-/* A restore or a recovery goes first. The bundles then lose that request, and get any later edits. */
+static void put_request(struct buf *text, const char *host)
+{
+    struct buf bundle = { 0 };
+
+    (void) file_read_if_exists(dir.o, path_of(dir.path, host, ".bundle").text, &bundle);
+    for (struct settings each = settings_of(buf_bytes(&bundle)); settings_next(&each);) {
+        if (strncmp(each.at.key, "rebuild", strlen("rebuild")) == 0)
+            buf_printf(text, "%.*s\n", PRINTED(each.line));
+    }
+    tls_wipe(&bundle);
+}
+
+/* Gives the bundles any later edits, and keeps their request to restore or recover. */
+static int update_rebuild(const char *first)
+{
+    struct buf own = { 0 }, others = { 0 };
+
+    put_request(&own, first);
+    for (size_t i = 0; i < dir.count && others.len == 0; i++) {
+        if (dir.hosts[i] != first) put_request(&others, dir.hosts[i]);
+    }
+    const int status = bundle_write_all(
+        &dir, &(struct bundle_extras){ first, buf_bytes(&own), buf_bytes(&others) });
+
+    buf_fini(&own);
+    buf_fini(&others);
+    return status;
+}
+
+/* A restore or a recovery goes first. The bundles lose that request once all hosts have had it. */
 int command_deploy_apply(const struct options *o)
 {
     int status = open_directory(o);
-    const bool rebuilds = status == CLI_OK && apply_has_rebuild(&dir);
+    const char *first = status == CLI_OK ? apply_find_rebuilder(&dir) : NULL;
+    const bool rebuilds = first != NULL;
 
-    if (rebuilds) status = apply_bundles(&dir);
+    if (rebuilds) status = update_rebuild(first);
+    if (rebuilds && status == CLI_OK) status = apply_bundles(&dir);
     if (status == CLI_OK && (!rebuilds || o->words_count == 1)) {
         status = write_bundles();
         if (status == CLI_OK) status = apply_bundles(&dir);
@@ -393,8 +425,9 @@ static int set_hosts(const struct options *o)
     return status;
 }
 
-/* The flags of `tidelockd restore` or `recover`, separated by commas. */
-static void put_flags(struct buf *text, const struct options *o)
+/* The flags of `tidelockd restore` or `recover`, separated by commas. A recovery accepts only the loss
+ * of what no survivor has, so a host with newer writes still refuses to join. */
+static void put_flags(struct buf *text, const struct options *o, bool restores)
 {
     buf_put_text(text, "rebuild-flags = ");
     if (options_given(o, FLAG_TO_TIME))
@@ -403,7 +436,8 @@ static void put_flags(struct buf *text, const struct options *o)
         buf_printf(text, "--to-zxid,%" PRIu64 ",", o->number[FLAG_TO_ZXID]);
     if (options_given(o, FLAG_SKIP_IDS))
         buf_printf(text, "--skip-ids,%" PRIu64 ",", o->number[FLAG_SKIP_IDS]);
-    if (options_given(o, FLAG_ACCEPT_LOSS)) buf_put_text(text, "--accept-loss,");
+    if (options_given(o, FLAG_ACCEPT_LOSS) && restores)
+        buf_put_text(text, "--accept-loss,");
     if (options_given(o, FLAG_FORCE)) buf_put_text(text, "--force-new-cluster,");
     buf_put_u8(text, '\n');
 }
@@ -415,6 +449,19 @@ static void put_hosts(struct buf *text, const char *first)
         if (strcmp(dir.hosts[i], first) != 0) buf_printf(text, " %s", dir.hosts[i]);
     }
     buf_put_u8(text, '\n');
+}
+
+/* The operator needs this key to finish the procedure, so it is not suspended like the others. */
+static void put_own_key(struct buf *text, const struct options *o)
+{
+    struct buf access = { 0 };
+    struct access_key key;
+
+    (void) file_read_if_exists(o, path_of(dir.path, DEPLOY_ACCESS_FILE, "").text, &access);
+    if (key_read(settings_find(buf_bytes(&access), "key"), &key))
+        buf_printf(text, "rebuild-key = %" PRIu64 "\n", key.number);
+    explicit_bzero(&key, sizeof key);
+    tls_wipe(&access);
 }
 
 static int write_rebuild(const struct options *o, const char *kind, const char *first)
@@ -429,9 +476,10 @@ static int write_rebuild(const struct options *o, const char *kind, const char *
                    i == 0 ? kind : "join", id, address);
         if (options_given(o, FLAG_RESTORE_FROM))
             buf_printf(&texts[i], "rebuild-from = \"%s\"\n", o->text[FLAG_RESTORE_FROM]);
-        put_flags(&texts[i], o);
+        put_flags(&texts[i], o, strcmp(kind, "restore") == 0);
     }
     put_hosts(&texts[0], first);
+    put_own_key(&texts[0], o);
     const int status = bundle_write_all(
         &dir, &(struct bundle_extras){ first, buf_bytes(&texts[0]), buf_bytes(&texts[1]) });
 
@@ -471,11 +519,38 @@ int command_deploy_restore(const struct options *o)
     return status == CLI_OK ? rebuild(o, "restore", o->words_count > 1) : status;
 }
 
+static int expect_newest(const struct options *o, const char *survivor)
+{
+    struct probe own, other;
+
+    if (!probe_host(o, survivor, &own)) return CLI_OK;
+    for (size_t i = 0; i < dir.count; i++) {
+        if (!probe_host(o, dir.hosts[i], &other) || other.leader != 0 ||
+            dir.hosts[i] == survivor || other.zxid <= own.zxid)
+            continue;
+        report_note(o->command,
+                    "%s has newer writes than %s; nothing was changed. Name that host as "
+                    "the survivor, or stop it",
+                    dir.hosts[i], survivor);
+        return CLI_CONFLICT;
+    }
+    return CLI_OK;
+}
+
 int command_deploy_recover(const struct options *o)
 {
-    const int status = open_directory(o);
+    int status = open_directory(o);
 
     if (status != CLI_OK) return status;
-    if (directory_find(&dir, o->words[1]) == NULL) return report_unknown(o, o->words[1]);
-    return rebuild(o, "recover", o->words_count > 2);
+    const char *survivor = directory_find(&dir, o->words[1]);
+
+    if (survivor == NULL) return report_unknown(o, o->words[1]);
+    if (!options_given(o, FLAG_ACCEPT_LOSS)) {
+        return report_usage(o->command,
+                            "a recovery loses the acknowledged writes that %s has not "
+                            "received. If no majority can return, pass --accept-loss",
+                            survivor);
+    }
+    status = expect_newest(o, survivor);
+    return status == CLI_OK ? rebuild(o, "recover", o->words_count > 2) : status;
 }

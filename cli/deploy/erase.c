@@ -63,14 +63,22 @@ static int expect_removed(const struct host *h)
     return CLI_CONFLICT;
 }
 
-/* Other hosts may use a directory that the operator has chosen, linked or mounted. rmdir() fails
- * with another error for a link or a mount. */
+/* Each backup is taken by one host only, so no other copy may exist. Other hosts may use a directory
+ * that the operator has chosen, linked or mounted. rmdir() fails with another error for a link or a
+ * mount. */
 static void erase_if_local(const struct host *h, const char *path, const char *usual)
 {
     if (!file_exists(path)) return;
-    if (strcmp(path, usual) == 0 && (rmdir(path) == 0 || errno == ENOTEMPTY))
+    if (strcmp(path, usual) != 0 || (rmdir(path) != 0 && errno != ENOTEMPTY)) {
+        report_note(h->o.command, "%s was kept, because other hosts may share it", path);
+    } else if (options_given(&h->o, FLAG_ACCEPT_LOSS)) {
         os_remove_tree(path);
-    else report_note(h->o.command, "%s was kept, because other hosts may share it", path);
+    } else if (file_exists(path)) {
+        report_note(h->o.command,
+                    "%s was kept, because its files may be the only copies. They contain "
+                    "the cluster's data: move or delete them before you give up the host",
+                    path);
+    }
 }
 
 static void erase_directories(const struct host *h)

@@ -27,7 +27,8 @@
 #define DEPLOY_REMOVE_HELP                                                                  \
     "Removes the host's server like `tidelock member remove`, with DIR/admin.access. If the\n"\
     "host still exists, install DIR/HOST.bundle there: it disables the units, and deletes\n"\
-    "the host's data, keys, backups and archive. Shared directories stay."
+    "the host's data and keys. Its backups and archive stay, unless you pass --accept-loss\n"\
+    "to that installation. Shared directories always stay."
 
 #define DEPLOY_UPDATE_HELP                                                                  \
     "Run this command after you change DIR/cluster.conf, DIR/HOST.conf or a file in\n"      \
@@ -49,8 +50,9 @@
 
 #define DEPLOY_RECOVER_HELP                                                                 \
     "Use this command only if a majority of the voters is permanently lost. Writes that\n"  \
-    "only the lost servers stored are lost. SURVIVOR becomes a cluster of its own, and the\n"\
-    "other hosts move their data aside and join it. HOST arguments replace those hosts."
+    "only the lost servers stored are lost, so it requires --accept-loss. SURVIVOR becomes a\n"\
+    "cluster of its own. The other hosts move their data aside and join it, unless they have\n"\
+    "newer writes. HOST arguments replace those hosts."
 
 #define DEPLOY_APPLY_HELP                                                                   \
     "Updates the bundles, and runs `deploy install` on each host with `ssh root@HOST`. It\n" \

@@ -109,6 +109,7 @@ int host_run_server(const struct host *h, const char **words)
 {
     words[0] = program_of_server();
     setenv(HOST_INSTALLING, h->bundle.rebuild_id, 1);
+    setenv(HOST_OPERATOR_KEY, h->bundle.rebuild_key, 1);
     const int result = program_run(words);
 
     if (result != PROGRAM_MISSING) return result;

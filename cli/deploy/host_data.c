@@ -216,8 +216,8 @@ static int refuse_later_writes(const struct host *h)
         h->o.command,
         "this host has writes that the rebuilt cluster would lack; its data was not "
         "changed. To keep them, run `systemctl stop tidelockd` on all hosts, and "
-        "then `tidelock deploy recover %s %s`. To discard them, repeat this command "
-        "with --accept-loss",
+        "then `tidelock deploy recover %s %s --accept-loss`. To discard them, repeat "
+        "this command with --accept-loss",
         b->cluster, b->host[0] != '\0' ? b->host : "THIS_HOST");
     return CLI_CONFLICT;
 }

@@ -96,8 +96,8 @@ static void check_quorum(struct findings *f)
             (unsigned) followed_leader());
     } else if (is_bootstrapping()) {
         findings_add(f, FINDING_BAD, "quorum",
-                     "to create a new cluster, start every server in `members`; a majority "
-                     "is not enough for the first start. If the cluster already exists, "
+                     "to create a new cluster, start every server in `members`, and run "
+                     "`tidelock init`. If the cluster already exists, "
                      "configure the empty servers with `join` instead (" MANUAL
                      "operations/membership.md)",
                      "the cluster has no leader: the responding servers have no data yet, "

@@ -16,11 +16,13 @@
 /* This variable tells `tidelockd restore` and `recover` that the installer starts the server next.
  * Its value is the ID of the operator's request. */
 #define HOST_INSTALLING "TIDELOCK_INSTALLING"
+/* The number of the operator's own access key, which they do not suspend. */
+#define HOST_OPERATOR_KEY "TIDELOCK_OPERATOR_KEY"
 /* They then write this file in the data directory, with the zxid of the last transaction that they kept. */
 #define HOST_REBUILT_AT "identity.rebuilt-at"
 /* They also write "ID ZXID" to this node, which every later backup contains. */
 #define HOST_REBUILT_NODE "/tidelock/rebuilt"
-/* An installed server creates a cluster only if its data directory has this file. It deletes the file
+/* A server creates a cluster only if its data directory has this file. It deletes the file
  * when it has a cluster. */
 #define HOST_MAY_CREATE "may-create"
 /* This file in the data directory shows that the cluster was rebuilt without this server. */

@@ -228,6 +228,14 @@ void check_server(struct findings *f, const struct server_facts *s)
                      " has an outdated bundle, and lacks a change to its settings",
                      s->node);
     }
+    if (s->keys_suspended) {
+        findings_add(f, FINDING_BAD, "access",
+                     "check `tidelock user list` for keys that had been revoked, and then "
+                     "run `tidelock delete /tidelock/suspended-keys`",
+                     "server %" PRIu32
+                     " rejects the access keys from before a restore or recovery",
+                     s->node);
+    }
     if (s->quarantined > 0) {
         findings_add(
             f, FINDING_WARN, "quarantine",

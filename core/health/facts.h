@@ -52,6 +52,7 @@ struct server_facts {
     bool disk_low;                    /* see CHECK_DISK_LOW_SHARE */
     bool bundle_outdated;             /* revisions.h */
     bool rehearsal_failed;            /* the latest attempt to restore the off-site copy */
+    bool keys_suspended;              /* core/access/suspension.h */
 };
 
 /* Adds to timer_names, if it fits. `error` is the name of the latest error, and may be empty. */

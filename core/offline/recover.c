@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/access/suspension.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/host_paths.h"
@@ -22,6 +23,7 @@
 #include "core/server/net/clock.h"
 #include "core/offline/skip_ids.h"
 #include "core/session/session.h"
+#include "core/tree/id_sequence.h"
 #include "core/tree/path.h"
 
 enum { DIRTY_BYTES = 4 << 20, LOOK_US = 2000 };
@@ -36,7 +38,7 @@ struct recovery {
     struct machine machine;
     struct roster roster; /* the old one, then the new one */
     struct buf former;    /* the members of the old roster: MARKER_UNCONFIRMED */
-    struct buf skipped;   /* the report of skip_ids() */
+    struct buf skipped;   /* the report about IDs and keys */
     bool resumes;         /* an interrupted attempt has already written the new state */
     uint64_t adopted;     /* slots that it had voted for only */
     char *why;
@@ -279,6 +281,31 @@ static void store_request(struct recovery *r)
     buf_fini(&text);
 }
 
+/* A sequence that the state lacks may have begun in the lost writes. */
+static void store_skipped_ids(struct recovery *r)
+{
+    const struct skip_ids skip = r->ask->skip_ids;
+    char text[24] = "unknown";
+    uint64_t before;
+
+    if (skip.is_given && id_sequence_skipped(&r->machine.applied->view, &before))
+        snprintf(text, sizeof text, "%llu", (unsigned long long) (before + skip.count));
+    if (strcmp(text, "0") != 0)
+        store_node(&r->machine, BYTES_LIT(ID_SEQUENCE_SKIPPED_NODE), bytes_str(text));
+}
+
+static void suspend_keys(struct recovery *r)
+{
+    const char *given = getenv(HOST_OPERATOR_KEY);
+    const unsigned long long exempt = given != NULL ? strtoull(given, NULL, 10) : 0;
+    char text[24];
+
+    if (!suspension_is_needed(&r->machine.applied->view, exempt)) return;
+    snprintf(text, sizeof text, "%llu", exempt);
+    store_node(&r->machine, BYTES_LIT(SUSPENSION_NODE), bytes_str(text));
+    buf_put_text(&r->skipped, SUSPENSION_TEXT ". Once the cluster serves, " SUSPENSION_ADVICE "\n");
+}
+
 static int write_state(struct recovery *r)
 {
     const uint64_t slot = machine_slot(&r->machine);
@@ -287,6 +314,8 @@ static int write_state(struct recovery *r)
     date_lineage(&r->machine.level, time_ms);
     if (r->ask->restores) end_sessions(&r->machine, r->state);
     if (r->ask->skip_ids.count > 0) skip_ids(&r->machine, r->state, r->ask->skip_ids.count, &r->skipped);
+    store_skipped_ids(r);
+    suspend_keys(r);
     if (recover_is_unattended()) store_request(r);
     machine_refound(&r->machine, &r->roster,
                     next_zxid(r->machine.zxid, r->machine.level.created_at_0_3, time_ms));
@@ -455,8 +484,7 @@ static void tell(const struct recovery *r, struct buf *say)
              "server %u is now the only member of a new cluster; its newest change is "
              "from %s\n"
              "warning: writes that this server had not received are lost, even if they "
-             "were acknowledged. Recently deleted users and access keys may be valid "
-             "again: check `tidelock user list`\n"
+             "were acknowledged\n"
              "%s",
              (unsigned) r->config.id, stamp,
              r->adopted > 0 ? "writes that were still in progress on this server were "

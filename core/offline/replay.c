@@ -95,7 +95,7 @@ static int expect_no_loss(const struct archive_replay *r, const struct later_sca
     snprintf(
         why, CONFIG_WHY_MAX,
         "keys that were revoked after the restore point could become valid again: %.*s. "
-        "Complete the archive, or pass --accept-loss and then check `tidelock user list`",
+        "Complete the archive, or pass --accept-loss",
         CONFIG_WHY_MAX - 200, scan->missing);
     return ERR_DAMAGED;
 }
@@ -143,7 +143,6 @@ int replay_run(struct state *state, const struct backup_head *head,
     done->nodes = m->tally.nodes;
     done->time_ms = m->time_ms;
     done->level = m->level.number;
-    done->keys = count_children(m, ACCESS_KEYS);
     machine_fini(m);
     free(m);
     return code;

@@ -10,7 +10,6 @@ struct replayed { /* the position that the state has reached */
     uint64_t zxid, nodes;
     int64_t time_ms;
     uint32_t level;
-    uint64_t keys;                 /* the number of valid access keys in this state */
     uint64_t removed, narrowed;    /* core/archive/carry.h */
     char missing[ARCHIVE_WHY_MAX]; /* what the archive lacks; empty: nothing */
 };

@@ -260,23 +260,6 @@ static void put_archive_report(const struct restoring *r, struct buf *say)
                (unsigned long long) r->at.removed, (unsigned long long) r->at.narrowed);
 }
 
-static void put_warnings(const struct restoring *r, const char *stamp, struct buf *say)
-{
-    if (r->at.missing[0] != '\0') {
-        buf_printf(say, "warning: sequence numbers may be issued again: %s\n",
-                   r->at.missing);
-    } else if (r->ask->moment.archive != NULL) {
-        return;
-    }
-    if (r->at.keys == 0) return;
-    buf_printf(
-        say,
-        "warning: users and their permissions were restored as of %s. Access keys and "
-        "permissions that were revoked after that time are valid again: check `tidelock "
-        "user list`, and revoke them again. Access keys restored: %llu\n",
-        stamp, (unsigned long long) r->at.keys);
-}
-
 static const struct address *client_told(const struct config *c)
 {
     return address_given(&c->advertise) ? &c->advertise : &c->client;
@@ -316,7 +299,9 @@ static void tell(const struct restoring *r, struct buf *say)
         put_join_advice(c, say);
     }
     put_archive_report(r, say);
-    put_warnings(r, stamp, say);
+    if (r->at.missing[0] != '\0')
+        buf_printf(say, "warning: sequence numbers may be issued again: %s\n",
+                   r->at.missing);
 }
 
 static int fill(struct restoring *r)

@@ -70,9 +70,7 @@ void skip_ids(struct machine *m, struct state *state, uint64_t count, struct buf
         sequences += skip_at(m, buf_bytes(&path), count);
         state_trim(state);
     }
-    buf_printf(say,
-               "each ID sequence skips %" PRIu64 " numbers (sequences: %" PRIu64
-               "). One that was first used in a lost write begins at 1 again\n",
+    buf_printf(say, "each ID sequence skips %" PRIu64 " numbers (sequences: %" PRIu64 ")\n",
                count, sequences);
     buf_fini(&key);
     buf_fini(&path);

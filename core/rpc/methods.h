@@ -645,6 +645,10 @@ enum method_needs {
       "- The option `level` is the newest data format (format level) that the joining "    \
       "server supports.\n"                                                                 \
       "- The result's field `founding` is the cluster ID.") \
+    M(CLUSTER_INIT, "cluster.init", ADMIN, , , \
+      "nil", \
+      "Lets this empty server create a cluster, once all initial members have received this " \
+      "request. Fails with `member_exists` if the server already belongs to a cluster.") \
     M(UPGRADE, "upgrade", ADMIN, V(level, u), , \
       "{zxid}", \
       "Sets the cluster's format level, which is the version of its data format. The "     \

@@ -3,9 +3,12 @@
 #ifndef CORE_TREE_ID_SEQUENCE_H
 #define CORE_TREE_ID_SEQUENCE_H
 
-#include "core/base/bytes.h"
+#include "core/kv/kv.h"
 
 #define ID_SEQUENCE_PREFIX "last "
+/* A new sequence begins after the number in this node, because it may have been used in writes that a
+ * restore or a recovery has lost. Other data means that the operator has not chosen a number. */
+#define ID_SEQUENCE_SKIPPED_NODE "/tidelock/skipped-ids"
 
 enum { ID_SEQUENCE_DIGITS_MAX = 19 };
 
@@ -24,6 +27,9 @@ static inline bool id_sequence_last(struct bytes data, uint64_t *last)
     }
     return true;
 }
+
+/* Reads that number, which is 0 without the node. Returns false if none was chosen. */
+bool id_sequence_skipped(struct kv_view *v, uint64_t *count);
 
 /* True if both are the data of a sequence, and `after` has the higher number. */
 static inline bool id_sequence_rises(struct bytes before, struct bytes after)

@@ -1,4 +1,4 @@
-# Generated from the Helm chart by tests/kubernetes/generate.py (4a4dc146f31b756b).
+# Generated from the Helm chart by tests/kubernetes/generate.py (ba47d0c463c3f936).
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

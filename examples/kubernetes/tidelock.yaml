@@ -1,4 +1,4 @@
-# Generated from the Helm chart by tests/kubernetes/generate.py (cef196f50b10ed00).
+# Generated from the Helm chart by tests/kubernetes/generate.py (daf9a6cf3525c312).
 ---
 # Only servers may connect to the peer port. Clients authenticate, so their port is not restricted.
 apiVersion: networking.k8s.io/v1
@@ -55,7 +55,7 @@ data:
               image: registry.example/tidelock:0.6.0
               resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"250m","memory":"512Mi"}}
               securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
-              command: [tidelock, backup, verify, "/var/lib/tidelock-backup/@FILE@"]
+              command: [tidelock, backup, verify, @LOSS@ "/var/lib/tidelock-backup/@FILE@"]
               volumeMounts:
                 - { name: backup, mountPath: /var/lib/tidelock-backup }
           volumes:

@@ -8,6 +8,7 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/tree/creators.h"
+#include "core/tree/id_sequence.h"
 #include "core/tree/path.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/sandbox.h"
@@ -608,6 +609,15 @@ static void push_user(lua_State *L, const struct tx_run *run)
     else lua_pushnil(L);
 }
 
+static void push_skipped_ids(lua_State *L, const struct tx_run *run)
+{
+    uint64_t count;
+
+    sandbox_charge(L, TX_READ_FUEL);
+    if (id_sequence_skipped(&run->tx->over.view, &count)) lua_pushinteger(L, (lua_Integer) count);
+    else lua_pushnil(L);
+}
+
 /* What is no function is made when it is asked for. */
 static int tx_object_value(lua_State *L)
 {
@@ -624,6 +634,8 @@ static int tx_object_value(lua_State *L)
         lua_pushinteger(L, (lua_Integer) run->call->session);
     } else if (strcmp(name, "user") == 0) {
         push_user(L, run);
+    } else if (strcmp(name, "skipped_ids") == 0) {
+        push_skipped_ids(L, run);
     } else if (strcmp(name, "caller") == 0) {
         if (run->has_unknown_caller) lua_pushnil(L);
         else if (run->via[0] != '\0') lua_pushstring(L, run->via);

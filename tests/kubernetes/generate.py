@@ -20,7 +20,7 @@ CHART, MANIFEST = EXAMPLE / "chart", EXAMPLE / "tidelock.yaml"
 ALERTS, SETTINGS = CHART / "alerts.yml", CHART / "settings.json"
 IMAGE = "registry.example/tidelock:0.6.0"
 # The claim has its own file, so that deleting the manifest keeps the backups.
-MANIFESTS = {MANIFEST: ("--set", "backup.existingClaim=tidelock-backup"),
+MANIFESTS = {MANIFEST: ("--set", "backup.existingClaim=tidelock-backup,init=false"),
              EXAMPLE / "backup-volume.yaml": ("--show-only", "templates/backup-volume.yaml")}
 
 MANAGED = ("dev id data cluster members client admin advertise peer advertise-peer join bootstrap "

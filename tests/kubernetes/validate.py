@@ -337,7 +337,7 @@ def a_mistaken_restore_or_recovery_changes_nothing():
         refused("sh operate --yes restore FILE --pod 3", "numbered from 0")
         refused("sh operate --yes restore FILE --to-time latest", "needs the archive")
         refused("sh operate --yes restore ../FILE", "name of a file")
-        refused("sh operate --yes recover 1", "has a quorum")
+        refused("sh operate --yes recover 1 --accept-loss", "has a quorum")
         refused("sh operate --yes restore FILE", "not a usable backup")
     plane.is_broken = lambda pod: pod["spec"]["containers"][0]["name"] == "verify"
     keeps_servers(mistakes)

@@ -16,6 +16,7 @@ has_memory_disk() {
 if ! is_marked disk && has_memory_disk; then export TMPDIR=/dev/shm; fi
 is_marked elections || export TIDELOCK_TEST_STEADY=1 # see launch_flags() in tidelock.py
 export TIDELOCK_TEST_SEGMENT_BYTES=8388608
+export TIDELOCK_TEST_INIT=1 # see tidelock.py
 # On a busy machine a loopback server can look distant, and tests count connections. The tests of
 # the nearest server remove this variable.
 export TIDELOCK_IGNORE_DISTANCE=1

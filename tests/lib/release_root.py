@@ -91,6 +91,8 @@ class SecuredCluster:
         root.do("tidelock", "cert", "new", "tidelock")
         for number in self.clients:
             self.start(number)
+        root.do("tidelock", "init", "--servers", ",".join(self.clients.values()),
+                TIDELOCK_ACCESS="server.pem")
         self.leader()
         self.access = "server.pem"
         self.do("user", "add", "ann", "--admin")

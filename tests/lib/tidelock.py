@@ -30,6 +30,8 @@ if not os.environ.get("TIDELOCK_BUILD"):
 BIN = os.path.join(os.environ["TIDELOCK_BUILD"], "bin")
 TIDELOCK = os.path.join(BIN, "tidelock")
 TIDELOCKD = os.path.join(BIN, "tidelockd")
+# Empty servers that inherit this variable create their cluster without `tidelock init`.
+os.environ["TIDELOCK_TEST_INIT"] = "1"
 SECURITY = secure_mode.Mode(TIDELOCK)
 # With the default timeouts, a busy machine causes elections. The first election takes this long
 # too, but a killed leader is replaced at once. See launch_flags().

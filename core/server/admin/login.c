@@ -1,5 +1,6 @@
 #include "core/server/admin/login.h"
 
+#include "core/access/suspension.h"
 #include "core/machine/query.h"
 #include "core/server/clients/audit_log.h"
 #include "core/server/clients/authenticate.h"
@@ -21,6 +22,8 @@ static struct login authenticate(const struct http_conn *v, const struct http_re
     const uint64_t number = auth_identify(view, &v->stream, &v->tls, key);
 
     explicit_bzero(decoded, sizeof decoded);
+    if (suspension_covers(view, number))
+        return reject(401, SUSPENSION_TEXT ": " SUSPENSION_ADVICE);
     if (number != PRINCIPAL_ANYBODY && principal_find(view, number, &l.who)) return l;
     return reject(401, key.ptr != NULL
                            ? "the access key is unknown, has expired or was deleted"

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/access/suspension.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
@@ -130,6 +131,10 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     uint64_t number = auth_identify(view, &c->stream, &c->tls_accept, key);
 
     if (key.ptr != NULL && number == PRINCIPAL_ANYBODY) return doubt(c, why);
+    if (c->service->config->access == ACCESS_CLOSED && suspension_covers(view, number)) {
+        *why = SUSPENSION_TEXT ": " SUSPENSION_ADVICE;
+        return reject(c, ERR_BUSY, *why); /* clients retry after this error */
+    }
     if (number == PRINCIPAL_ANYBODY) number = nameless(c);
     const bool is_repeated = c->greeted && number == c->who.key;
 

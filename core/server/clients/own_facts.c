@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <sys/statvfs.h>
 
+#include "core/access/suspension.h"
 #include "core/base/errors.h"
 #include "core/resolver/txn/background.h"
 #include "core/resolver/triggers/timer_failures.h"
@@ -98,6 +99,8 @@ struct server_facts own_facts(const struct service *s)
         .backup_failures = backup.failures,
         .rehearsal_failed = backup.rehearsal_failed,
         .disk_low = is_disk_low(s->config->data),
+        .keys_suspended = s->config->access == ACCESS_CLOSED &&
+                          suspension_is_active(driver_view(s->driver)),
     };
 
     add_archive(s, &f);

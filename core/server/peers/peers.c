@@ -505,9 +505,8 @@ static void say_waiting(const struct peers *p)
     size_t len = 0;
 
     if (p->config.identity->emptied) {
-        log_line(LOG_WARN, "peers", "msg=\"waiting for the existing cluster\" why=\"%s\"",
-                 p->config.config->found_or_join ? DATADIR_EMPTIED_AUTO_TEXT
-                                                 : DATADIR_EMPTIED_TEXT);
+        log_line(LOG_WARN, "peers", "msg=\"waiting for a cluster\" why=\"%s\"",
+                 bootstrap_advice(p->config.config));
         return;
     }
     if (missing == 0) missing = others_of(p) & ~p->agreed;
@@ -518,6 +517,23 @@ static void say_waiting(const struct peers *p)
     }
     log_line(LOG_INFO, "peers", "msg=\"waiting for the first contact with members %s\"",
              list);
+}
+
+int peers_permit_bootstrap(struct peers *p, char *why)
+{
+    return bootstrap_permit(p->config.config, why);
+}
+
+/* The others learn of the permission from the next greeting. A single server has nobody to agree with. */
+static void found_if_permitted(struct peers *p)
+{
+    struct identity *i = p->config.identity;
+
+    if (i->emptied && bootstrap_is_permitted(p->config.config)) {
+        i->emptied = false;
+        greet_again(p);
+    }
+    if (p->config.config->members_count == 1 && may_found(p)) (void) join(p);
 }
 
 static bool is_transferring(const struct peers *p)
@@ -557,6 +573,7 @@ static void on_sweep(uv_timer_t *timer)
         inlet_tick(i);
     }
     probe_links(p);
+    if (!p->config.identity->joined) found_if_permitted(p);
     if (++p->sweeps % SELDOM_SWEEPS != 0) return;
     if (!p->config.identity->joined) say_waiting(p);
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
@@ -719,8 +736,8 @@ int peers_start(struct peers *p, const struct witness_claim *claim, char *why,
     p->sweep.data = p->listener.data = p;
     uv_timer_start(&p->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
     dial_all(p);
-    if (config_is_alone(p->config.config)) return 0; /* nobody knows where it is */
-    code = listen_for_peers(p, why, why_size);
+    /* Nobody knows where a server without a peer address is. */
+    if (!config_is_alone(p->config.config)) code = listen_for_peers(p, why, why_size);
     if (code == 0 && !p->config.identity->joined) say_waiting(p);
     return code;
 }

@@ -99,6 +99,9 @@ const char *peers_client_address(const struct peers *p, uint32_t node);
 /* Rises when one of them changes. */
 uint64_t peers_client_version(const struct peers *p);
 
+/* bootstrap_permit() for this server. `why` has CONFIG_WHY_MAX bytes. */
+int peers_permit_bootstrap(struct peers *p, char *why);
+
 /* For a restored server (rival_check.h). Records that the server at this peer address asks to join.
  * True if this server does not serve yet. */
 bool peers_note_joiner(struct peers *p, struct bytes peer);

@@ -4,9 +4,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/server/setup/config_keys.h"
+#include "core/server/setup/datadir.h"
 #include "core/server/setup/exit_codes.h"
+#include "core/server/setup/exposed.h"
+#include "core/server/setup/markers.h"
+#include "core/server/setup/member_file.h"
 
 /* The environment variable with the addresses ("host:port,...") of the cluster to join. A
  * leading '!' means that the data directory must be moved aside first, because this server has
@@ -57,6 +62,41 @@ void bootstrap_start(void)
 
     if (arguments_read(text, arguments)) execv("/proc/self/exe", arguments);
     free(text);
+}
+
+/* No other machine can reach such a server, and no other server can join it. */
+static bool is_local_only(const struct config *c)
+{
+    return c->id != 0 && config_is_alone(c) && !address_is_exposed(&c->client) &&
+           !address_is_exposed(&c->zookeeper);
+}
+
+/* The test suite sets the variable, because it creates thousands of clusters. */
+bool bootstrap_is_permitted(const struct config *c)
+{
+    const bool is_for_tests = config_is_for_development(c) || is_local_only(c) ||
+                              getenv("TIDELOCK_TEST_INIT") != NULL;
+
+    return (is_for_tests || marker_exists(c->data, HOST_MAY_CREATE)) &&
+           !member_file_forbids_bootstrap(c);
+}
+
+const char *bootstrap_advice(const struct config *c)
+{
+    if (member_file_forbids_bootstrap(c))
+        return c->found_or_join ? DATADIR_EMPTIED_AUTO_TEXT : DATADIR_EMPTIED_TEXT;
+    return "this server's data directory is empty. To create a new cluster, start all "
+           "initial members, and run `tidelock init` once. If the cluster exists, check "
+           "`data`, and that the volume is mounted. If all servers are lost, restore a "
+           "backup";
+}
+
+int bootstrap_permit(const struct config *c, char why[CONFIG_WHY_MAX])
+{
+    if (!member_file_forbids_bootstrap(c))
+        return marker_write(c->data, HOST_MAY_CREATE, BYTES_LIT(""), why);
+    snprintf(why, CONFIG_WHY_MAX, "%s", bootstrap_advice(c));
+    return ERR_CONFIG;
 }
 
 void bootstrap_read(struct config *c)

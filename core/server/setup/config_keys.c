@@ -129,8 +129,8 @@ static const struct config_key keys[] = {
       .expected = "the client addresses of running servers, as \"host:port,...\"" },
     { "bootstrap", CONFIG_PARSED,
       "What a server does when its data directory is empty. `new`: create a cluster from "
-      "the servers in `members`. `auto`: join their cluster if they have one, and "
-      "otherwise create it. With `auto`, you may omit `id` if the host name ends in a "
+      "the servers in `members`, after `tidelock init`. `auto`: the same, but join their "
+      "cluster if they have one. With `auto`, you may omit `id` if the host name ends in a "
       "hyphen and a number. The ID is then that number plus 1, so the host tidelock-0 "
       "gets ID 1. Default: new",
       .set = config_set_bootstrap, .expected = "new or auto" },

@@ -206,7 +206,7 @@ static bool is_ours(const char *name)
 static bool is_side_file(const char *name)
 {
     return strcmp(name, "audit") == 0 || strcmp(name, "quarantine") == 0 ||
-           strcmp(name, "history") == 0;
+           strcmp(name, "history") == 0 || strcmp(name, HOST_MAY_CREATE) == 0;
 }
 
 static int move_one(const struct datadir *d, const char *aside, const char *name, char *why)

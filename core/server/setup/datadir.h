@@ -31,7 +31,7 @@ enum { DATADIR_ASIDE_MAX = CONFIG_PATH_MAX + 40 };
     "this server's data directory is empty, but the server was a member of a cluster, so " \
     "it does not create a new one. Check `data`, and that the volume is mounted. " rejoin  \
     ". If all servers are lost, restore a backup. To begin again with an empty cluster, "  \
-    "start each server once with --force-new-cluster"
+    "start each server once with --force-new-cluster, and run `tidelock init`"
 #define DATADIR_EMPTIED_TEXT                                                               \
     DATADIR_EMPTIED_WITH("If the data is lost, rejoin with `--bootstrap new --join "       \
                          "HOST:PORT`, the client address of a running server")

@@ -15,7 +15,7 @@
 #include "core/base/os_time.h"
 #include "core/server/setup/first_zxid.h"
 #include "core/server/setup/markers.h"
-#include "core/server/setup/member_file.h"
+#include "core/server/setup/bootstrap.h"
 
 enum { IDENTITY_BYTES_MAX = 8192, PATH_MAX_HERE = CONFIG_PATH_MAX + 32 };
 
@@ -430,7 +430,7 @@ int identity_open(struct identity *i, const char *folder, struct config *c, char
     i->unconfirmed = marker_exists(folder, MARKER_UNCONFIRMED);
     i->awaits_check = i->before[0] != 0 || i->unconfirmed;
     if (code == 0) code = lines_compare(i, &l, c, why);
-    i->emptied = code == 0 && !i->joined && member_file_forbids_bootstrap(c);
+    i->emptied = code == 0 && !i->joined && !bootstrap_is_permitted(c);
     bool whole = !i->joined || i->number != IDENTITY_NUMBER_FOUNDED || identity_unknown(i) == 0;
     if (code == 0 && !whole) code = damaged(path, why);
     return code == 0 ? 1 : code;
@@ -458,7 +458,7 @@ int identity_found(struct identity *i, const char *folder, const struct config *
                             .number = IDENTITY_NUMBER_FOUNDED,
                             .level = LEVEL_FIRST,
                             .incarnation = draw_as_founder(c),
-                            .emptied = member_file_forbids_bootstrap(c) };
+                            .emptied = !bootstrap_is_permitted(c) };
     i->joined = i->is_new = c->members_count == 1 && !i->emptied;
     if (i->joined) i->founding = identity_founding(i);
     return identity_write(i, why);

@@ -59,7 +59,7 @@ struct identity {
     bool superseded; /* not joined, and the configuration names other members by now */
     bool unconfirmed; /* recovered, and has not served yet: markers.h */
     bool awaits_check; /* recovered, and must not serve before rival_check.h allows it */
-    bool emptied; /* not joined, but was a member before, so it must not bootstrap: member_file.h */
+    bool emptied; /* not joined, and must not create a cluster: bootstrap.h */
     bool is_new; /* joined, and has promised nothing yet: no log is missed */
 };
 

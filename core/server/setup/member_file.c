@@ -100,9 +100,6 @@ bool member_file_forbids_bootstrap(const struct config *c)
     const struct folders f = folders_of(c);
     char name[NAME_BYTES];
 
-    if (strcmp(c->file, HOST_CONFIG) == 0 && access(HOST_SERVER_DROPIN, F_OK) == 0 &&
-        c->join[0] == '\0' && !marker_exists(c->data, HOST_MAY_CREATE))
-        return !c->force_new_cluster;
     server_name(c, name);
     for (unsigned n = 0; n < f.count; n++) {
         if (marker_exists(f.at[n], name)) return !c->force_new_cluster;

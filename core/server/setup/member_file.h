@@ -17,8 +17,7 @@
 
 /* Call it once per start, when the cluster has a second member. Logs a failure. */
 void member_file_write(const struct identity *i, uint64_t boot);
-/* True if the operator has not asked for a new cluster, and this server was a member before or was
- * installed by `tidelock deploy` (HOST_MAY_CREATE). */
+/* True if the operator has not asked for a new cluster, and this server was a member before. */
 bool member_file_forbids_bootstrap(const struct config *c);
 /* True if this data directory has already had the start number `boot`, so it is an old copy. */
 bool member_file_is_ahead(const struct identity *i, uint64_t boot);

@@ -8,6 +8,10 @@ replicas: 3
 # Each server needs its own node. Set this only for tests: a node's failure can then lose the quorum.
 shareNodes: false
 
+# `helm install` creates the cluster, unless the volumes have one. Turn this off to restore a backup
+# instead, and for tools that use `helm template`, because they would repeat it.
+init: true
+
 # The name that you passed to `tidelock cert new`.
 cluster: tidelock
 # The Secret that contains server.pem. Default: RELEASE-server.
@@ -75,3 +79,15 @@ backup:
   accessMode: ReadWriteOnce
   # Also archive the log, for restores to a point in time. It needs accessMode: ReadWriteMany.
   archive: false
+  # A Secret with the file backup.access, of a user with the permission `backup` on `/`. The Job then
+  # does not get server.pem.
+  accessSecret: ""
+  # The three commands of docs/operations/backup-restore.md#upload-backups.
+  offsite:
+    upload: ""
+    download: ""
+    list: ""
+    # An image with the release's programs, bash and the commands' tools. Default: `image`.
+    image: ""
+    # A Secret that the commands find in /etc/tidelock/files.
+    secret: ""

@@ -78,6 +78,7 @@
 ---@class tidelock.Tx
 ---@field id string Identifies the call. It is the same in every run of a waiting call.
 ---@field session integer The caller's session, or 0.
+---@field skipped_ids? integer How many IDs a new sequence must skip after lost writes. Nil if that is unknown.
 ---@field user? string The user whose request caused the run.
 ---@field caller? string The same as `user`, unless another team's recipe is behind the run: then its owner.
 ---@field zxid integer The number of this transaction.

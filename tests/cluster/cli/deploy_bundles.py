@@ -274,7 +274,11 @@ def apply_chooses_the_order_stops_at_a_failure_and_erases_only_named_hosts():
     answers("deploy", "replace", "prod", "a", "d")
     same([applied(), applied("d", "a"), applied("d", "x")], [(OK, "dbc"), (OK, "da"), (4, "")],
          "a replacement")
-    answers("deploy", "recover", "prod", "c")
+    fails(USAGE, "pass --accept-loss", "deploy", "recover", "prod", "c")
+    answers("deploy", "recover", "prod", "c", "--accept-loss")
+    append("cluster.conf", "zone = late\n")
+    same([applied("c"), setting("c", "zone"), setting("c", "rebuild"), setting("b", "rebuild")],
+         [(OK, "c"), "late", "recover", "join"], "an edit after the request")
     same([applied(failing="b"), setting("c", "rebuild")], [(3, "cb"), "recover"], "unfinished")
     same([applied(), setting("c", "rebuild")], [(OK, "cbdbcd"), ""], "a finished recovery")
 

@@ -114,6 +114,7 @@ backup restore one.backup /a --yes
 user restore ann one.backup --yes
 - user remove ann
 bench --op get --seconds 1 --warmup 0 --clients 1 --rate 10
+init
 upgrade status
 - upgrade finish
 - upgrade rollback
@@ -125,7 +126,7 @@ deploy add fleet 192.0.2.5
 deploy replace fleet 192.0.2.5 192.0.2.6
 deploy update fleet
 deploy ca fleet
-deploy recover fleet 192.0.2.2
+deploy recover fleet 192.0.2.2 --accept-loss
 deploy restore fleet
 dev start --dir {second} --nodes 3
 dev add --dir {second} --learner

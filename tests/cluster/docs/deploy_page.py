@@ -54,6 +54,7 @@ UNPACK, PREPARE, APPLY, DOCTOR = STEPS
 COPY, INSTALL, UPDATE = map(list, zip(*map(by_hand, (1, 2, 3))))
 UPDATE.insert(0, blocks("deploy.md", "Install one bundle")[0].splitlines()[0])
 RESTORE = blocks("disaster-recovery.md", "All servers are lost")[0].splitlines()
+ADMIT = blocks("disaster-recovery.md", "Access keys")[0]
 TIDELOCK = PREPARE.split()[0]
 INSTALLER = INSTALL[0].split()[2]
 ADMIN = "export TIDELOCK_ACCESS=prod/admin.access\n"
@@ -315,6 +316,27 @@ def an_upload_that_cannot_be_repeated_does_not_block_later_ones():
 
 
 @rule
+def the_upload_service_replaces_a_truncated_archive_file():
+    def is_whole():
+        return hosts[3].run("test $(stat -c %%s %s) -gt 9" % uploaded)[0] == 0
+
+    hosts[3].do("tidelock restart; systemctl start tidelock-backup\n"
+                "flock %s/upload-lock.part systemctl stop tidelock-upload" % DIRECTORY)
+    local = hosts[3].do("ls /var/lib/tidelock-archive/*.archive | tail -1").strip()
+    uploaded = "/archive/offsite/%s.age" % os.path.basename(local)
+    hosts[3].do("rm -f {0}; echo cut >{0}; echo {1} >{2}/uploading.part\n"
+                "systemctl start tidelock-upload".format(uploaded, local, DIRECTORY))
+    wait_for(is_whole, "the file is uploaded again", 60)
+
+
+@rule
+def a_rehearsal_does_not_fill_its_disk():
+    hosts[3].do("mkdir /root/small; mount -t tmpfs -o size=1m small /root/small\n"
+                "head -c 950k /dev/zero >/root/small/other")
+    fails(hosts[3], "TMPDIR=/root/small tidelock backup rehearse", 1, "the rehearsal needs")
+
+
+@rule
 def a_host_is_added_and_uploads_its_backups():
     before = len(os.listdir(site.folder + "/archive/offsite"))
     hosts[4] = new_host(4)
@@ -374,8 +396,8 @@ def a_bundle_erases_only_the_server_that_it_names():
 def a_removed_host_is_erased_and_can_be_added_again():
     remove, erase = blocks("membership.md", "Remove a server")[0].splitlines()
     operator.type([remove, remove, erase, erase, "cp prod/10.0.0.4.bundle eraser"])
-    hosts[4].do("! systemctl is-enabled tidelockd || exit; ! ls -d /etc/tidelock /var/lib/tidelock*"
-                " | grep ^/")
+    hosts[4].do("! systemctl is-enabled tidelockd || exit; ls %s/*.backup || exit\n"
+                "! ls -d /etc/tidelock /var/lib/tidelock /var/lib/tidelock.* | grep ^/" % DIRECTORY)
     operator.type(blocks("membership.md", "Add a server")[0])
     fails(*operator.remote("ssh root@10.0.0.4 tidelock deploy install - <eraser"), CONFLICT,
           "still a member")
@@ -385,7 +407,8 @@ def a_removed_host_is_erased_and_can_be_added_again():
 def erasing_a_host_enters_no_mount():
     hosts[4].do("mkdir -p /srv/kept /var/lib/tidelock/a/b; touch /srv/kept/file\n"
                 "for m in /a/b -backup; do mount --bind /srv/kept /var/lib/tidelock$m; done")
-    operator.type(blocks("membership.md", "Remove a server")[0])
+    operator.type(blocks("membership.md", "Remove a server")[0] + " --accept-loss")
+    hosts[4].do("test ! -e /var/lib/tidelock-archive")
     same(hosts[4].do("ls /srv/kept /var/lib/tidelock").split(),
          ["/srv/kept:", "file", "/var/lib/tidelock:", "a"], "the files")
     hosts.pop(4).destroy()
@@ -444,8 +467,12 @@ def a_restore_without_the_archive_needs_the_flag():
 
 @rule
 def all_hosts_are_restored_from_the_uploads_in_three_commands():
-    assert len(RESTORE) <= 3, RESTORE
+    assert len(RESTORE + [ADMIT]) <= 3, RESTORE
     operator.type([RESTORE[0], "cp -r prod used", *RESTORE[1:]])
+    doctor_reports("rejects the access keys")  # but not that of the operator
+    fails(own, "tidelock get /apps/web/colour --access web.access --timeout 1s", 1, "suspended")
+    hosts[1].do(ADMIT)
+    check_doctor()
     same(own.do("tidelock get /apps/web/colour --access web.access").strip(), "archived", "data")
     own.do(ADMIN + "tidelock set /apps/web/colour later; ! grep ^rebuild prod/*.bundle")
 
@@ -475,6 +502,7 @@ def a_running_cluster_is_not_restored():
 
 @rule
 def a_lost_quorum_is_recovered_from_the_survivor():
+    hosts[1].do("tidelock set /tidelock/skipped-ids 0")
     hosts[1].do("""tidelock call id.next '{"path": "/ids"}'""")
     lose_hosts(2)
     hosts[3].do("systemctl stop tidelockd")  # it returns with its old data
@@ -492,6 +520,7 @@ def a_lost_quorum_is_recovered_from_the_survivor():
 def an_obsolete_host_joins_with_an_ordinary_bundle():
     hosts[3].do("systemctl start tidelockd")
     wait_for(lambda: "obsolete" in hosts[3].do("ls /var/lib/tidelock"), "it is obsolete", 60)
+    hosts[1].do(ADMIT)
     operator.type([UPDATE[0], UPDATE[3], DOCTOR])
     same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "later", "the data")
 
@@ -515,7 +544,9 @@ def a_host_with_later_writes_does_not_join_a_restored_cluster():
     """The first host was down during the last write."""
     assert "may have writes" in operator.type(["tidelock deploy restore prod --skip-ids 9",
                                                UPDATE[1]])
-    recover = "tidelock deploy recover prod 10.0.0.2"
+    own.do("cp -r prod idle; ln -s /bin/true idle/ssh")  # as if every installation succeeded
+    fails(own, "PATH=$PWD/idle:$PATH tidelock deploy apply idle", 7, "does not serve")
+    recover = "tidelock deploy recover prod 10.0.0.2 --accept-loss"
     fails(*operator.remote(UPDATE[2]), CONFLICT, "`%s`" % recover)
     fails(hosts[1], "tidelock get /apps/web/colour --timeout 1s", 7, "")
     stop_servers(1)

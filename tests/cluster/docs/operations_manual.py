@@ -206,7 +206,8 @@ def new_machines_are_restored_to_the_time_before_the_mistake():
     own.do("tidelock deploy restore prod 10.0.0.5 10.0.0.6 10.0.0.7 --force --to-time " +
            facts["target"])
     output = operator.type([install(number) + " &" for number in hosts] + ["wait"])
-    assert "restored the cluster" in output and "valid again" not in output, output
+    assert "restored the cluster" in output, output
+    hosts[5].do(blocks("disaster-recovery.md", "Access keys")[0])
     operator.check_doctor()
     assert "leaver" in hosts[5].do("tidelock user list")
     assert set(before) < set(backups()), (before, backups())

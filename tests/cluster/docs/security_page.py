@@ -78,7 +78,7 @@ def each_server_starts_closed() -> None:
     for server in servers:
         for line in page[EACH]:
             server.do(line)
-    wait_for(lambda: servers[0].run("tidelock get /").returncode == 0, "a server leads")
+    servers[0].do(page[ANY].pop(0))
     stranger = servers[1].run("tidelock get / --servers 10.0.0.1:7400", user=machines.ANN)
     assert stranger.returncode != 0, "a stranger was served"
 

@@ -47,6 +47,7 @@ exec "$@"
 """
 
 begin(300)
+del os.environ["TIDELOCK_TEST_INIT"]
 folder = make_folder()
 hosts = os.path.join(folder, "hosts")
 with open(MANIFEST, encoding="utf-8") as file:
@@ -202,7 +203,7 @@ def back_up() -> str:
 
 
 def recovery_job(name: str, pod: int = 0, backup: str = "") -> Any:
-    words = {"POD": str(pod), "ID": str(pod + 1), "FILE": backup, "FLAGS": ""}
+    words = {"POD": str(pod), "ID": str(pod + 1), "FILE": backup, "FLAGS": "", "LOSS": ""}
     text = objects["ConfigMap/tidelock-recovery"]["data"][name]
     return yaml.safe_load(re.sub(r"@(\w+)@", lambda match: words[match[1]], text))
 
@@ -223,6 +224,8 @@ def rebuild(job: str, kept: int, backup: str = "") -> None:
             pod.lose_volume()
         pod.start()
     all_ready()
+    subprocess.run(["nsenter", "-t", str(pods[0].process.pid), "--net", "--mount", TIDELOCK,
+                    "delete", "/tidelock/suspended-keys"], env=pod_env, check=True)
     back_up()
     wait_for(lambda: client("member", "list").count("voter") == 3, "all vote", 60)
 
@@ -298,12 +301,14 @@ def its_parts_fit_together() -> None:
 
 
 @rule
-def the_pods_found_a_cluster_once_all_are_there() -> None:
+def the_pods_create_a_cluster_after_init() -> None:
     pods[0].start()
     wait_for(lambda: pods[0].probe("livenessProbe"), "the first one lives")
     same(pods[0].probe("readinessProbe"), False, "it is ready alone")
     pods[1].start()
     pods[2].start()
+    subprocess.run(["nsenter", "-t", str(pods[0].process.pid), "--net", "--mount", TIDELOCK,
+                    "init"], env=pod_env, check=True, stdout=subprocess.DEVNULL)
     all_ready()
     same(pods[0].answers_over_ipv6(), True, "it listens on IPv6 too")
     follow_readme("Create users")

@@ -149,7 +149,7 @@ class Deployment:
         order, addresses = self.hosts_from(first)
         for number in order:
             self.stop(number)
-        assert self.deploy("%s prod %s" % (how, addresses))
+        assert self.deploy("%s prod %s%s" % (how, addresses, " --accept-loss" * (how == "recover")))
         return self.install_all(order)
 
     def applied(self, number):

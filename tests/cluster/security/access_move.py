@@ -107,7 +107,7 @@ def check_suggested_rules() -> None:
 def status_and_doctor_report_an_open_server_that_others_can_reach() -> None:
     for server in servers:
         server.do("systemctl restart tidelockd")
-    wait_for(lambda: servers[0].run("tidelock get /").returncode == 0, "a server leads")
+    servers[0].do("tidelock init")
     for command, status in (("status", 0), ("doctor", 1)):
         done = servers[0].run("tidelock %s 2>&1" % command)
         same(done.returncode, status, command)

@@ -88,7 +88,7 @@ CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
     "user.add": [(["eve"], {}), (["eve"], {"admin": True})], "user.remove": [(["eve"], {})],
     "user.allow": [(["eve", "admin /"], {}), (["none", "admin /"], {})],
     "user.deny": [(["eve", "admin /"], {"remove": True})],
-    "user.list": [([], {})], "user.refused": [([], {})],
+    "user.list": [([], {})], "user.refused": [([], {})], "cluster.init": [([], {})],
 }
 # These methods have separate test cases below.
 OTHERS = ("watch.many", "quota.list", "mirror.list", "mirror.lease")

@@ -109,6 +109,7 @@ CASES = {
     "session end --user": Case("session end --user other"),
     "transfer": Case("transfer --timeout 30s"),
     "restart": Case("restart SERVER -- false", statuses=(1,)),
+    "init": Case("init", has_effect=False),
     "upgrade finish": Case("upgrade finish", has_effect=False),
     "member add": Case("member add UNUSED --id 4 --learner"),
     "member promote": Case("member promote 4"),

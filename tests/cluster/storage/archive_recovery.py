@@ -358,7 +358,7 @@ def a_subtree_restore_raises_the_later_counter_of_every_kind_of_node():
 
 
 @rule
-def a_restore_warns_that_revoked_keys_work_again():
+def a_restore_reports_a_suspension_only_if_there_are_keys():
     site = Site()
     site.create("a")
     for expected in (False, True):
@@ -367,7 +367,7 @@ def a_restore_warns_that_revoked_keys_work_again():
         output = subprocess.run([TIDELOCKD, "restore", "--from", backup,
                                  "--data", f"{site.folder}/{expected}"],
                                 capture_output=True, text=True, check=True).stdout
-        same("after that time are valid again" in output, expected, output)
+        same("access keys are suspended" in output, expected, output)
         with Connection(site.address) as c:
             c.call("user.add", "leaver")
     site.stop()

@@ -115,7 +115,7 @@ def what_is_restored_has_the_data_and_tokens_that_nobody_had() -> None:
                  "a session of the cluster that was saved")
             wait_for(lambda at=c: refusal(at, "get", "/mine") == "no_node", "what it held goes")
         same(json.loads(command("quota", "-o", "json", servers=address).stdout)["nodes"],
-             shown["nodes"] - 1, "the count of nodes")
+             shown["nodes"] + 1, "the count of nodes")  # less /mine, plus /tidelock/skipped-ids
         session = Session([address])
         tokens.append(granted(session))
         session.drop()

@@ -16,7 +16,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from command import (FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE, USAGE,  # noqa: E402
                      answers, cli, fails, prints)
 from scripted_cluster import ScriptedCluster  # noqa: E402
-from secured import Secured  # noqa: E402
 from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  # noqa: E402
                       free_port, make_folder, refusal, rule, run, same, wait_for)
 
@@ -553,19 +552,6 @@ def restore_reports_its_progress_on_slow_input():
         time.sleep(PROGRESS_S + 0.1)
         error = process.communicate(backup[200000:], timeout=30)[1].decode()
     same((process.returncode, "MB" in error), (OK, True), error)
-
-
-@rule
-def restore_warns_that_revoked_keys_work_again():
-    secured = Secured(1)
-    secured.add_user("ann")
-    secured.cli("backup", "save", os.path.abspath("users"), check=True)
-    status, said = restored("r4", "--from=users")
-    when = re.search(r" as of (\S+) \(", said).group(1)
-    same((status, said.splitlines()[-1]),
-         (OK, f"warning: users and their permissions were restored as of {when}. "
-          "Access keys and permissions that were revoked after that time are valid again: "
-          "check `tidelock user list`, and revoke them again. Access keys restored: 1"))
 
 
 @rule

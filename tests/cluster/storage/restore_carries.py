@@ -46,9 +46,11 @@ def stop():
         same(cluster.servers[0].end(), 0, "the exit status of the server")
 
 
-def start():
+def start(admits_keys=True):
     cluster.servers[0] = Server(*FLAGS)
     cluster.wait_current()
+    if admits_keys:
+        do("delete", "/tidelock/suspended-keys")
 
 
 def restore_command(*flags):
@@ -187,9 +189,31 @@ def a_restore_and_a_recovery_skip_the_ids_of_lost_writes_or_change_nothing():
     same((os.listdir(folder + "/plain"), os.stat(DATA + "/identity").st_ino), ([], identity))
     assert "sequences: 2" in subprocess.check_output([*recover, "--skip-ids", "9000"], text=True)
     start()
-    same(next_id("/ids/old"), last + 10002)
+    same((next_id("/ids/old"), next_id("/ids/unknown")), (last + 10002, 10001))
     do("backup", "save", folder + "/skipped")
     do("backup", "verify", folder + "/skipped")
+
+
+@rule
+def what_only_lost_writes_knew_fails_until_the_operator_decides():
+    do("delete", "--recursive", "/ids")
+    do("delete", "--recursive", "/new")
+    do("backup", "save", BACKUP)
+    do("user", "remove", "kept")
+    last = next_id("/ids/lost")
+    stop()
+    shutil.rmtree(DATA)
+    shutil.rmtree(ARCHIVE)
+    subprocess.run([TIDELOCKD, "restore", "--from", BACKUP, *FLAGS, "--accept-loss"], check=True,
+                   stdout=subprocess.DEVNULL)
+    start(admits_keys=False)
+    cluster.add_user("newcomer", "read /a")
+    same([reads(user, "/a/open") for user in ("kept", "newcomer")], [False, True])
+    assert "suspended-keys" in cluster.cli("doctor")[1]
+    assert "skipped-ids" in cluster.cli("call", "id.next", '{"path": "/ids/lost"}')[1]
+    do("set", "/tidelock/skipped-ids", str(last))
+    do("delete", "/tidelock/suspended-keys")
+    same((reads("kept", "/a/open"), next_id("/ids/lost")), (True, last + 1))
 
 
 @rule

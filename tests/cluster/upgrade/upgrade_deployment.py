@@ -50,7 +50,7 @@ def this_build_restores_them_with_the_bundle_of_the_release():
     global host
     host.destroy()
     host = Machine(site, 1).install(NEW)
-    host.do(INSTALL)
+    host.do(INSTALL + "tidelock delete /tidelock/suspended-keys")
     same(host.do("tidelock get /archived --access /backup/prod/admin.access").strip(), "yes")
     assert "can be restored" in host.do("tidelock backup rehearse")
 

@@ -371,6 +371,13 @@ const char *peers_client_address(const struct peers *p, uint32_t node)
     return node <= SIM_NODES_MAX ? names[node - 1] : "";
 }
 
+/* A simulated server always has its cluster. */
+int peers_permit_bootstrap(struct peers *p, char *why)
+{
+    (void) p, (void) why;
+    return ERR_MEMBER_EXISTS;
+}
+
 /* A simulated server is never restored. */
 bool peers_note_joiner(struct peers *p, struct bytes peer)
 {

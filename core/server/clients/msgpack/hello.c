@@ -399,7 +399,7 @@ static void put_failing_timers(const struct conn *c, struct buf *out)
     put_list(out, "failing_timers", &list);
 }
 
-enum { HEALTH_FIELDS = 19 };
+enum { HEALTH_FIELDS = 20 };
 
 static bool has_migrations(const struct service *s)
 {
@@ -433,6 +433,7 @@ static void put_health(const struct conn *c, struct buf *out)
     put_bool(out, "rehearsal_failed", facts.rehearsal_failed);
     put_bool(out, "disk_low", facts.disk_low);
     put_bool(out, "bundle_outdated", facts.bundle_outdated);
+    put_bool(out, "keys_suspended", facts.keys_suspended);
     put_awaited(s, out);
     put_uint(out, "boot_faults", facts.boot_faults);
     put_str(out, "start_error", facts.start_error);

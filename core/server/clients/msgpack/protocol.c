@@ -11,6 +11,7 @@
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/certificates.h"
 #include "core/server/clients/msgpack/clients.h"
+#include "core/server/clients/msgpack/cluster_init.h"
 #include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/hello.h"
 #include "core/server/clients/msgpack/inspect.h"
@@ -234,6 +235,8 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
         users_refused(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_CERTIFICATES) {
         certificates_answer(c->service, m->msgid, out);
+    } else if (m->method == METHOD_CLUSTER_INIT) {
+        cluster_init_answer(c->service, m->msgid, out);
     } else if (m->method == METHOD_BACKUP_READ) {
         backups_ask(c, m->msgid, &all->values);
     } else {

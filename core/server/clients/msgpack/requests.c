@@ -212,6 +212,7 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
     case METHOD_LOCK_LIST:
     case METHOD_USER_REFUSED:
     case METHOD_CERTIFICATES:
+    case METHOD_CLUSTER_INIT:
     case METHOD_BACKUP_READ:
     case METHOD_NONE:
     case METHOD_COUNT:

@@ -93,17 +93,49 @@ securityContext: {{ mergeOverwrite $defaults (.Values.securityContext | default 
   persistentVolumeClaim: { claimName: {{ .Values.backup.existingClaim | default (print .Release.Name "-backup") }} }
 {{- end -}}
 
-{{/* The pod template that saves a backup. */}}
-{{- define "tidelock.backupPod" -}}
+{{/* The container, mounts and volumes of a command that may use the other site. */}}
+{{- define "tidelock.backupContainer" -}}
+{{- $image := (.Values.backup.offsite).image | default .Values.image -}}
+{{ include "tidelock.container" (dict "Values" (set (deepCopy .Values) "image" $image)) }}
+{{- end -}}
+
+{{- define "tidelock.backupMounts" -}}
+- { name: backup, mountPath: /var/lib/tidelock-backup }
+{{- if (.Values.backup.offsite).upload }}
+- { name: offsite, mountPath: /etc/tidelock/backup.conf, subPath: backup.conf }
+- { name: spool, mountPath: /var/tmp } # for the rehearsal
+{{- if .Values.backup.offsite.secret }}
+- { name: files, mountPath: /etc/tidelock/files, readOnly: true }
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "tidelock.backupVolumes" -}}
+{{ include "tidelock.backupVolume" . }}
+{{- if (.Values.backup.offsite).upload }}
+- { name: offsite, configMap: { name: {{ .Release.Name }}-offsite } }
+- { name: spool, emptyDir: {} }
+{{- with .Values.backup.offsite.secret }}
+- { name: files, secret: { secretName: {{ . | quote }}, defaultMode: 0440 } }
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "tidelock.servers" -}}
 {{- $name := .Release.Name -}}
 {{- $servers := list -}}
 {{- range until (int .Values.replicas) -}}
 {{- $servers = append $servers (printf "%s-%d.%s-peers:7400" $name . $name) -}}
 {{- end -}}
-{{ include "tidelock.jobPod" (list . (print $name "-backup")) }}
+{{ join "," $servers }}
+{{- end -}}
+
+{{/* The pod template that saves a backup. */}}
+{{- define "tidelock.backupPod" -}}
+{{ include "tidelock.jobPod" (list . (print .Release.Name "-backup")) }}
   initContainers:
     - name: save
-      {{- include "tidelock.container" . | nindent 6 }}
+      {{- include "tidelock.backupContainer" . | nindent 6 }}
       command: [tidelock, backup, save]
       args:
         - --dir=/var/lib/tidelock-backup
@@ -112,21 +144,32 @@ securityContext: {{ mergeOverwrite $defaults (.Values.securityContext | default 
         {{- if .Values.backup.archive }}
         - --archive=/var/lib/tidelock-backup/archive
         {{- end }}
+        {{- with (.Values.backup.offsite).upload }}
+        - {{ print "--upload=" . | toJson }}
+        {{- end }}
       env:
-        - { name: TIDELOCK_SERVERS, value: {{ join "," $servers | quote }} }
+        - { name: TIDELOCK_SERVERS, value: {{ include "tidelock.servers" . | quote }} }
+        {{- if .Values.backup.accessSecret }}
+        - { name: TIDELOCK_ACCESS, value: /etc/tidelock/tls/backup.access }
+        {{- else }}
         # With the servers' certificate, backups work before any user exists.
         - { name: TIDELOCK_TLS, value: /etc/tidelock/tls/server.pem }
+        {{- end }}
       volumeMounts:
-        - { name: backup, mountPath: /var/lib/tidelock-backup }
+        {{- include "tidelock.backupMounts" . | nindent 8 }}
         - { name: tls, mountPath: /etc/tidelock/tls, readOnly: true }
   # The image has no shell, so this log is where you look up the files.
   containers:
     - name: list
-      {{- include "tidelock.container" . | nindent 6 }}
+      {{- include "tidelock.backupContainer" . | nindent 6 }}
       command: [tidelock, backup, list, /var/lib/tidelock-backup]
       volumeMounts:
-        - { name: backup, mountPath: /var/lib/tidelock-backup }
+        {{- include "tidelock.backupMounts" . | nindent 8 }}
   volumes:
-    {{- include "tidelock.backupVolume" . | nindent 4 }}
+    {{- include "tidelock.backupVolumes" . | nindent 4 }}
+    {{- with .Values.backup.accessSecret }}
+    - { name: tls, secret: { secretName: {{ . | quote }}, defaultMode: 0440 } }
+    {{- else }}
     {{- include "tidelock.tlsVolume" . | nindent 4 }}
+    {{- end }}
 {{- end -}}

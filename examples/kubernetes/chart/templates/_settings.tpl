@@ -2,7 +2,7 @@
 {{- define "tidelock.bytes" -}}
 {{- $text := kindIs "string" . | ternary . (int64 . | toString) -}}
 {{- $unit := regexFind "[a-zA-Z]*$" $text -}}
-{{- $factors := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}
+{{- $factors := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}
 {{- mulf (trimSuffix $unit $text) (get $factors $unit) | int64 -}}
 {{- end -}}
 

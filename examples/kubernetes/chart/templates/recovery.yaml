@@ -11,12 +11,12 @@ data:
     {{- include "tidelock.recoveryJob" . | nindent 4 }}
           containers:
             - name: verify
-              {{- include "tidelock.container" . | nindent 14 }}
-              command: [tidelock, backup, verify, "/var/lib/tidelock-backup/@FILE@"]
+              {{- include "tidelock.backupContainer" . | nindent 14 }}
+              command: [tidelock, backup, verify, @LOSS@ "/var/lib/tidelock-backup/@FILE@"]
               volumeMounts:
-                - { name: backup, mountPath: /var/lib/tidelock-backup }
+                {{- include "tidelock.backupMounts" . | nindent 16 }}
           volumes:
-            {{- include "tidelock.backupVolume" . | nindent 12 }}
+            {{- include "tidelock.backupVolumes" . | nindent 12 }}
   restore: |
     {{- include "tidelock.recoveryJob" . | nindent 4 }}
           initContainers:
