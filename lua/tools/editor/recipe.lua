@@ -202,7 +202,7 @@ function tx:count_holders(path) end
 --- Creates a holder's ephemeral node with a lock delay (default 5000 ms) and an optional time limit.
 ---@param path string
 ---@param data? string
----@param options? { delay: integer?, max_hold: integer? }
+---@param options? { delay: integer?, max_hold: integer?, min_hold: integer? }
 ---@return tidelock.Grant
 function tx:grant(path, data, options) end
 
@@ -224,9 +224,10 @@ function tx:remaining(path) end
 
 --- True if no call is ahead in the queue at `path` and the nodes are free. Otherwise return the second result.
 ---@param path string
----@param ... string|{ data: string?, try: boolean? }
----@return boolean is_mine
+---@param ... string|{ data: string?, try: boolean?, any_of: (string|string[])?, also_wake: string[]? }
+---@return any is_mine true, or by a declared rule the holder's path
 ---@return any wait
+---@return string? name the one of `any_of`
 function tx:take_turn(path, ...) end
 
 --- Reserves the path for this kind of recipe (default: the recipe's name) while it is in use.
