@@ -71,6 +71,7 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     a->ask.recipe[recipe_len] = '\0';
     a->ask.may = may;
     a->ask.steps = NULL;
+    a->ask.rules_since = a->of->since;
     a->ask.hides = hides;
     a->ask.refused = refused;
     a->denials = r->denials;

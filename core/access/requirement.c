@@ -1,6 +1,7 @@
 #include "core/access/requirement.h"
 
 #include "core/tree/path.h"
+#include "core/tree/visibility.h"
 
 struct requirement requirement_of_cluster(enum cluster_permission permission)
 {
@@ -12,6 +13,10 @@ struct requirement requirement_of(unsigned right, struct bytes path)
 {
     if (path_is_within(path, BYTES_LIT(RULES_BACKUP_NODES)))
         return requirement_of_cluster(CLUSTER_BACKUP);
+    if (right == PERMISSION_READ && visibility_config_of(path).len > 0 &&
+        !path_is_reserved(path))
+        return (struct requirement){ "read,write", visibility_config_of(path),
+                                     "read,write" };
     const char *word =
         right_name(path_is_reserved(path) ? (unsigned) PERMISSION_ADMIN : right);
 

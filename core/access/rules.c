@@ -7,6 +7,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/tree/path.h"
+#include "core/tree/visibility.h"
 
 /* --- the index of path components --- */
 
@@ -468,6 +469,15 @@ static bool deployer_may(const struct rules *r, struct said s, enum permission r
     return recipe.ptr != NULL && rules_deploy(r, recipe);
 }
 
+/* V2 of visibility.h. */
+static bool withholds_version(const struct rules *r, uint64_t recipe, struct bytes path)
+{
+    const struct bytes config = visibility_config_of(path);
+
+    return config.len > 0 &&
+           !permits(say(r, config), asked(recipe, PERMISSION_WRITE, config));
+}
+
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path)
 {
@@ -481,7 +491,8 @@ bool rules_may_metered(const struct rules *r, uint64_t recipe, enum permission r
     const struct said s = say(r, path);
 
     if (steps != NULL) *steps += s.visits / VISITS_OF_A_STEP;
-    return permits(s, asked(recipe, right, path)) ||
+    return (permits(s, asked(recipe, right, path)) &&
+            (right != PERMISSION_READ || !withholds_version(r, recipe, path))) ||
            backup_nodes_permission(r, s, right, path) != CLUSTER_ADMIN ||
            deployer_may(r, s, right, path);
 }

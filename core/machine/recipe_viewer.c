@@ -2,6 +2,7 @@
 
 #include "core/machine/recipe_owner.h"
 #include "core/tree/path.h"
+#include "core/tree/visibility.h"
 
 struct recipe_viewer viewer_of(struct permissions *p, uint64_t changed, uint64_t by)
 {
@@ -10,6 +11,7 @@ struct recipe_viewer viewer_of(struct permissions *p, uint64_t changed, uint64_t
     v.sees_all =
         p->mode != ACCESS_CLOSED || permissions_grant(p, changed, by, CLUSTER_ADMIN);
     v.monitors = v.sees_all || permissions_grant(p, changed, by, CLUSTER_MONITOR);
+    v.is_anonymous = permissions_is_anonymous(p, changed, by);
     if (v.sees_all) return v;
     const struct bytes name = permissions_limited_user(p, changed, by);
 
@@ -62,13 +64,37 @@ bool viewer_sees_path(const struct recipe_viewer *v, struct bytes path)
                            rules_may(v->rules, 0, PERMISSION_READ, path));
 }
 
+struct viewer_request {
+    struct permission_request who;
+    const struct rules *rules;
+};
+
+static bool may(const struct permission_request *who, unsigned right, struct bytes path)
+{
+    return rules_may(((const struct viewer_request *) who)->rules, 0,
+                     (enum permission)(right & ~(unsigned) PERMISSION_ALONE), path);
+}
+
+/* The path is a client's text, and may have been cut. */
+static bool is_in_private_directory(const struct recipe_viewer *v, struct bytes path)
+{
+    const struct viewer_request user = { { .name = v->name, .may = may }, v->rules };
+    struct observer o = { .subject = { v->sees_all ? NULL : &user.who, v->is_anonymous },
+                          .view = v->state };
+
+    if (v->sees_all && !v->is_anonymous) return false;
+    while (path.len > 0 && path.ptr[--path.len] != '/') continue;
+    return path.len > 0 && path_check_long(path) == 0 &&
+           visibility_walk(&o, BYTES_LIT("/"), path) != VISIBLE;
+}
+
 struct bytes viewer_path(const struct recipe_viewer *v, struct bytes path, size_t bytes_max)
 {
     enum { CHARACTER_BYTES_MAX = 4 }; /* a cut does not split a character */
     const bool is_whole = path.len + CHARACTER_BYTES_MAX <= bytes_max;
+    const bool may_read = v->sees_all || (is_whole && viewer_sees_path(v, path));
 
-    if (v->sees_all || (is_whole && viewer_sees_path(v, path))) return path;
-    return BYTES_LIT(VIEWER_HIDDEN);
+    return may_read && !is_in_private_directory(v, path) ? path : BYTES_LIT(VIEWER_HIDDEN);
 }
 
 static bool contains(struct bytes all, struct bytes part)

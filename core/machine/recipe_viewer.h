@@ -12,8 +12,9 @@
 #include "core/tree/tx.h"
 
 struct recipe_viewer {
-    bool sees_all; /* an administrator, or any user of a server that is not closed */
-    bool monitors; /* `sees_all`, or the user has the `monitor` permission */
+    bool sees_all;     /* an administrator, or any user of a server that is not closed */
+    bool is_anonymous; /* as in struct acl_subject */
+    bool monitors;     /* `sees_all`, or the user has the `monitor` permission */
     char name[ACCESS_NAME_MAX + 1];
     struct kv_view *state;
     const struct rules *rules; /* NULL: none */
@@ -39,7 +40,7 @@ bool viewer_sees_counters(const struct recipe_viewer *v, struct bytes recipe,
 
 /* Whether the viewer may read the node. */
 bool viewer_sees_path(const struct recipe_viewer *v, struct bytes path);
-/* Returns `path` if the viewer may read the node, and VIEWER_HIDDEN otherwise. A path that may have
+/* Returns `path` if a listing would show the node (visibility.h), and VIEWER_HIDDEN otherwise. A path that may have
  * been cut to `bytes_max` is hidden too, because a deny rule could name the whole path. */
 struct bytes viewer_path(const struct recipe_viewer *v, struct bytes path,
                          size_t bytes_max);

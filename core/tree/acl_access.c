@@ -1,8 +1,6 @@
 #include "core/tree/acl_access.h"
 
 #include "core/jute/jute.h"
-#include "core/tree/node.h"
-#include "core/tree/path.h"
 
 static bool admits_user(const struct permission_request *who, struct bytes path,
                         struct bytes acl, unsigned permissions, uint64_t *steps)
@@ -32,19 +30,6 @@ bool acl_admits(struct acl_subject subject, struct bytes path, struct bytes acl,
         if (!admits_user(who, path, acl, permissions, steps)) return false;
     }
     return true;
-}
-
-bool acl_admits_below(struct acl_subject subject, struct kv_view *view, struct bytes top,
-                      struct bytes path, uint64_t *steps)
-{
-    struct node n;
-
-    for (;; path = path_parent(path)) {
-        if (node_read_head(view, path, &n) &&
-            !acl_admits(subject, path, n.acl, ACL_READ, steps))
-            return false;
-        if (path.len <= top.len) return true;
-    }
 }
 
 bool acl_is_private(struct bytes acl)

@@ -23,11 +23,6 @@ struct acl_subject {
 bool acl_admits(struct acl_subject subject, struct bytes path, struct bytes acl,
                 unsigned permissions, uint64_t *steps);
 
-/* True if the subject may read `path`, `top` and every node between them that exists. Whatever lists
- * the paths below `top` must check this, because a private directory hides the names below it. */
-bool acl_admits_below(struct acl_subject subject, struct kv_view *view, struct bytes top,
-                      struct bytes path, uint64_t *steps);
-
 /* True if not everybody may read a node with this ACL. */
 bool acl_is_private(struct bytes acl);
 /* True if the ACL contains a password hash, which only its administrators may see. */

@@ -36,9 +36,10 @@ struct permission_request {
     bool (*hides)(const struct permission_request *who, struct bytes path);
     /* Called on the first denial, which is in `denied`. May be NULL. */
     void (*refused)(const struct permission_request *who);
-    uint64_t *steps; /* a meter for expensive checks of `may`, or NULL */
-    bool only_notes; /* denials are recorded but not enforced */
-    unsigned denied; /* the first denied permission, or 0 */
+    uint64_t *steps;      /* a meter for expensive checks of `may`, or NULL */
+    uint64_t rules_since; /* the transaction that last changed its rules; 0: unknown */
+    bool only_notes;      /* denials are recorded but not enforced */
+    unsigned denied;      /* the first denied permission, or 0 */
     struct buf denied_at;
     /* The name of the called recipe, for the error message. It may be empty. */
     char recipe[72];

@@ -16,6 +16,7 @@
 #include "core/tree/transient.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/tx_meter.h"
+#include "core/tree/tx_versions.h"
 
 enum { REMEMBER_MIN = 24 }; /* changes from which on a table of gaps costs less */
 
@@ -100,9 +101,11 @@ static void note_read(struct tx *t, struct bytes path)
 
 bool tx_read(struct tx *t, struct bytes path, struct node *n)
 {
+    const enum version_access access = tx_version_access(t, path);
+
     note_read(t, path);
-    if (!permission_check(t->who, PERMISSION_READ, path) || !node_read(&t->over.view, path, n))
-        return false;
+    if (access == VERSION_BY_RULES && !permission_check(t->who, PERMISSION_READ, path)) return false;
+    if (access == VERSION_IS_WITHHELD || !node_read(&t->over.view, path, n)) return false;
     if (tx_ask_acl(t, ACL_READ, path, n) == 0) return true;
     *n = (struct node){ 0 };
     return false;
@@ -161,7 +164,9 @@ bool tx_sibling_next(struct tx *t, struct bytes parent, struct bytes name,
 
         if (parent.len + 1 + out->len > sizeof room) return false; /* no node has such a path */
         path_join(&path, parent, buf_bytes(out));
-        if (!t->who->hides(t->who, buf_bytes(&path))) return true;
+        if (!t->who->hides(t->who, buf_bytes(&path)) &&
+            tx_version_access(t, buf_bytes(&path)) != VERSION_IS_WITHHELD)
+            return true;
         if (!may_pass_over(t, buf_bytes(&path), seek_us)) return false;
     }
 }

@@ -104,6 +104,7 @@ struct feed {
     struct changes changes; /* of the transaction at hand */
     struct history history;
     uint64_t changes_zxid;  /* of `changes`, if they borrow from `slots`; else 0 */
+    int64_t changes_ms;     /* the time of that transaction */
     struct slot_cache slots;
     uint64_t zxid_first, zxid_last; /* of the slot that is being applied; 0 = none yet */
     uint64_t zxid;                  /* of the latest feed_txn() */

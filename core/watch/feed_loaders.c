@@ -55,5 +55,6 @@ bool feed_load_changes(struct feed *f, uint64_t zxid)
     }
     changes_gather(&f->changes, cached_slot_ops(cached, zxid));
     f->changes_zxid = zxid;
+    f->changes_ms = cached->time_ms;
     return true;
 }

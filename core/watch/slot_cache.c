@@ -34,7 +34,9 @@ const struct cached_slot *slot_cache_add(struct slot_cache *c, uint64_t slot,
     evict(c, s);
     if (c->bytes > SLOT_CACHE_BYTES_MAX) slot_cache_clear(c);
     CHECK(batch_decode_head(blob_bytes(batch), &b) == 0);
-    *s = (struct cached_slot){ .slot = slot, .zxid_first = b.zxid_first, .batch = batch };
+    *s = (struct cached_slot){
+        .slot = slot, .zxid_first = b.zxid_first, .time_ms = b.time_ms, .batch = batch
+    };
     for (uint32_t left = b.count; left > 0; left--) {
         CHECK(txn_next(&b, &t) == 0);
         buf_put(&s->ops, &t.ops, sizeof t.ops);

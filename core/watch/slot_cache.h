@@ -10,6 +10,7 @@ enum { SLOT_CACHE_SLOTS = 256, SLOT_CACHE_BYTES_MAX = 16 << 20 };
 struct slot_cache { /* initially zero */
     struct cached_slot {
         uint64_t slot, zxid_first;
+        int64_t time_ms;
         struct blob *batch; /* NULL: the place is free */
         struct buf ops;     /* a struct bytes for each transaction */
     } at[SLOT_CACHE_SLOTS];

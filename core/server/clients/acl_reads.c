@@ -1,6 +1,7 @@
 #include "core/server/clients/acl_reads.h"
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "core/server/clients/event_acls.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
@@ -101,16 +102,21 @@ void acl_read_denial_text(struct buf *out, struct bytes path)
 
 bool public_names_have(struct public_names *names, struct bytes path)
 {
-    uint64_t steps = 0;
+    struct service *s = names->conn->service;
+    struct observer anybody = { .subject.is_anonymous = true,
+                                .view = driver_view(s->driver) };
 
     if (path_is_root(path)) return true;
     const struct bytes parent = path_parent(path);
 
     if (bytes_equal(parent, buf_bytes(&names->parent))) return names->is_public;
+    names->is_cut |= meter_cpu_steps(s) > METER_ATOMIC_STEPS;
+    if (names->is_cut) return false;
     buf_clear(&names->parent);
     buf_put_bytes_raw(&names->parent, parent);
-    return names->is_public = acl_admits_below((struct acl_subject){ .is_anonymous = true },
-                                               names->view, BYTES_LIT("/"), parent, &steps);
+    names->is_public = visibility_walk(&anybody, BYTES_LIT("/"), parent) == VISIBLE;
+    meter_add(names->conn, anybody.steps);
+    return names->is_public;
 }
 
 /* --- events --- */
@@ -139,7 +145,7 @@ static bool may_have_lost_acls(const struct service *s, uint64_t zxid)
            (zxid <= s->feed.recalled_zxid && acls_may_be_unknown(s));
 }
 
-enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uint64_t zxid)
+enum visibility conn_acl_judge(const struct conn *c, const struct event *e, uint64_t zxid)
 {
     const struct service *s = c->service;
     struct node n;
@@ -147,7 +153,7 @@ enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uin
     meter_add(c, METER_NODE_STEPS / 2);
     if (s->feed.audience != WATCH_FIRE_RUNS) {
         n = (struct node){ .acl = event_acl(s, e, zxid) };
-        return conn_acl_hides(c, e->path, &n) ? ACL_HIDES : ACL_SHOWS;
+        return conn_acl_hides(c, e->path, &n) ? HIDDEN_NODE : VISIBLE;
     }
     const bool found = node_read_head(driver_view(s->driver), e->path, &n);
 
@@ -157,9 +163,9 @@ enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uin
                                  e->kind == EVENT_CREATED &&
                                  zxid != driver_tally(s->driver)->private_deleted_zxid;
 
-        if (!is_creation && may_have_lost_acls(s, zxid)) return ACL_UNKNOWN;
+        if (!is_creation && may_have_lost_acls(s, zxid)) return ACL_IS_LOST;
     }
-    return found && conn_acl_hides(c, e->path, &n) ? ACL_HIDES : ACL_SHOWS;
+    return found && conn_acl_hides(c, e->path, &n) ? HIDDEN_NODE : VISIBLE;
 }
 
 /* Finds the ACL that a directory above an event had in the transaction `zxid`. False: it is lost. */
@@ -196,19 +202,47 @@ bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
     return false;
 }
 
-enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e,
-                                      uint64_t zxid, size_t *len)
-{
-    struct node n = { 0 };
+struct event_observer {
+    struct observer observer;
+    const struct service *service;
+    uint64_t zxid;
+};
 
-    for (struct bytes path = e->path; !path_is_root(path);) {
-        path = path_parent(path);
-        *len = path.len;
-        meter_add(c, METER_NODE_STEPS / 2);
-        if (!find_acl_above(c->service, path, zxid, &n.acl)) return ACL_UNKNOWN;
-        if (conn_acl_hides(c, path, &n)) return ACL_HIDES;
-    }
-    return ACL_SHOWS;
+static bool find_past_acl(const struct observer *o, struct bytes path, struct bytes *acl)
+{
+    const struct event_observer *of = (const struct event_observer *) o;
+
+    return find_acl_above(of->service, path, of->zxid, acl);
+}
+
+enum visibility conn_acl_judge_above(const struct conn *c, const struct event *e,
+                                     uint64_t zxid, size_t *len)
+{
+    struct event_observer o = { { .subject = subject_of(c), .past_acl = find_past_acl },
+                                c->service,
+                                zxid };
+
+    if (path_is_root(e->path)) return VISIBLE;
+    const enum visibility verdict =
+        visibility_walk(&o.observer, BYTES_LIT("/"), path_parent(e->path));
+
+    meter_add(c, o.observer.steps);
+    *len = o.observer.hiding_len;
+    return verdict;
+}
+
+/* A value that the node still has is not past. The caller has checked since when the rules apply. */
+bool conn_may_replay_value(const struct conn *c, const struct event *e)
+{
+    const struct service *s = c->service;
+    struct node n;
+
+    if (s->feed.changes_ms > (int64_t) os_ms(CLOCK_REALTIME) - RECENT_PAST_MS) return true;
+    struct observer o = { .subject = subject_of(c), .view = driver_view(s->driver) };
+
+    meter_add(c, 2 * METER_NODE_STEPS + e->data.len / METER_DATA_BYTES);
+    return visibility_has_past(&o, e->path) ||
+           (node_read(o.view, e->path, &n) && bytes_equal(n.data, e->data));
 }
 
 /* --- changed ACLs --- */

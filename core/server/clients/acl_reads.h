@@ -6,8 +6,8 @@
 #define CORE_SERVER_CLIENTS_ACL_READS_H
 
 #include "core/server/clients/conn.h"
-#include "core/tree/acl_access.h"
 #include "core/tree/node.h"
+#include "core/tree/visibility.h"
 #include "core/watch/events.h"
 
 /* True if the ACL of the node at `path` grants the connection any of `permissions`. */
@@ -31,14 +31,9 @@ bool conn_acl_denies_backup(const struct conn *c, struct bytes cells, bool is_un
 /* Replaces `out` with the NUL-terminated error message for a read that an ACL denies. */
 void acl_read_denial_text(struct buf *out, struct bytes path);
 
-enum acl_verdict {
-    ACL_SHOWS,
-    ACL_HIDES,
-    ACL_UNKNOWN, /* the event is replayed, and its node's ACL at that time is lost */
-};
 /* False if no ACL can hide an event of the transaction `zxid` from this connection. */
 bool conn_acl_may_hide(const struct conn *c, uint64_t zxid);
-enum acl_verdict conn_acl_judge(const struct conn *c, const struct event *e, uint64_t zxid);
+enum visibility conn_acl_judge(const struct conn *c, const struct event *e, uint64_t zxid);
 
 /* A private directory also hides the events below it from a watch of a tree. False if no directory
  * above the event can do that for any connection. *open is empty for a transaction's first event, and
@@ -48,14 +43,18 @@ bool acl_above_may_hide(struct service *s, const struct event *e, uint64_t zxid,
 /* False for an administrator, and for ZooKeeper clients, whose port checks ACLs itself. */
 bool conn_is_bound_by_acls(const struct conn *c);
 /* The verdict of the nearest directory above the event that does not show it, and its path's length. */
-enum acl_verdict conn_acl_judge_above(const struct conn *c, const struct event *e,
-                                      uint64_t zxid, size_t *len);
+enum visibility conn_acl_judge_above(const struct conn *c, const struct event *e,
+                                     uint64_t zxid, size_t *len);
 
-/* Filters paths for a client that has not logged in. All zero but `view` is a new filter. */
+/* V2 and V3 of visibility.h, for the value of an event that is replayed. */
+bool conn_may_replay_value(const struct conn *c, const struct event *e);
+
+/* Filters paths for a client that has not logged in. All zero but `conn` is a new filter. */
 struct public_names {
-    struct kv_view *view;
-    struct buf parent; /* of the latest path; the caller frees it */
+    const struct conn *conn; /* whose meter counts the lookups */
+    struct buf parent;       /* of the latest path; the caller frees it */
     bool is_public;
+    bool is_cut; /* the meter is spent, so no further path is public */
 };
 bool public_names_have(struct public_names *names, struct bytes path);
 /* Whether a node may have had a private ACL that this server no longer has, or never had. */

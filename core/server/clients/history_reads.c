@@ -2,7 +2,6 @@
 
 #include "core/base/errors.h"
 #include "core/server/clients/acl_reads.h"
-#include "core/tree/acl_access.h"
 #include "core/tree/path.h"
 
 static bool has_room(const struct service *s, uint64_t key)
@@ -73,42 +72,28 @@ static bool may_have_missed_acl(const struct service *s, const struct history_re
            !(node_read_head(driver_view(s->driver), r->path, &n) && n.czxid == r->czxid);
 }
 
-static bool holds(struct acl_subject subject, unsigned permission, struct bytes path)
-{
-    const struct permission_request *who = subject.who;
-
-    return who == NULL || who->only_notes || who->may(who, permission, path);
-}
-
 enum history_sight history_read_sight(struct service *s, const struct history_read *read,
                                       const struct history_record *r)
 {
     struct queries *q = driver_queries(s->driver);
-    struct kv_view *view = driver_view(s->driver);
     const struct bytes top = read->query.search.path;
     /* A gap has the search's path, and the erasure of an ancestor is shown with it. */
     const struct bytes path = r->path.len < top.len ? top : r->path;
-    struct acl_subject subject = { .is_anonymous = permissions_is_anonymous(
-                                       &q->permissions, q->machine->tally.access_zxid,
-                                       read->key) };
-    uint64_t steps = 0;
-    struct node n;
+    struct observer o = { .view = driver_view(s->driver),
+                          .subject.is_anonymous = permissions_is_anonymous(
+                              &q->permissions, q->machine->tally.access_zxid, read->key) };
 
-    subject.who = queries_ask(q, read->key, (struct bytes){ 0 });
-    if (r->kind == RECORD_GAP || (subject.who == NULL && !subject.is_anonymous))
+    o.subject.who = queries_ask(q, read->key, (struct bytes){ 0 });
+    if (r->kind == RECORD_GAP || (o.subject.who == NULL && !o.subject.is_anonymous))
         return HISTORY_SHOWS_VALUES;
-    if (!holds(subject, PERMISSION_READ, path) ||
-        !acl_admits(subject, path, r->acl, ACL_READ, &steps) ||
-        !acl_admits_below(subject, view, top, path, &steps))
+    if (!rules_let(o.subject.who, PERMISSION_READ, path) ||
+        !acl_admits(o.subject, path, r->acl, ACL_READ, &o.steps) ||
+        visibility_walk(&o, top, path) != VISIBLE)
         return HISTORY_HIDES;
     if (may_have_missed_acl(s, read, r) &&
-        !acl_admits(subject, path, ACL_OF_NOBODY, ACL_READ, &steps))
+        !acl_admits(o.subject, path, ACL_OF_NOBODY, ACL_READ, &o.steps))
         return HISTORY_LACKS_ACL;
-    const bool may_change = holds(subject, PERMISSION_WRITE, path) &&
-                            (!node_read_head(view, path, &n) ||
-                             acl_admits(subject, path, n.acl, ACL_WRITE, &steps));
-
-    return may_change ? HISTORY_SHOWS_VALUES : HISTORY_SHOWS_CHANGE;
+    return visibility_has_past(&o, path) ? HISTORY_SHOWS_VALUES : HISTORY_SHOWS_CHANGE;
 }
 
 const char *history_kind_name(const struct history_record *r)

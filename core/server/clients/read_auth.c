@@ -2,6 +2,7 @@
 
 #include "core/access/requirement.h"
 #include "core/tree/path.h"
+#include "core/tree/visibility.h"
 
 static struct queries *queries_of(const struct conn *c)
 {
@@ -100,7 +101,7 @@ bool hidden_is(struct hidden *h, struct bytes path, bool name_only)
 
     if (who == NULL || who->only_notes) return false;
     const bool hidden =
-        name_only ? who->hides(who, path) : !who->may(who, PERMISSION_READ, path);
+        name_only ? who->hides(who, path) : !rules_let(who, PERMISSION_READ, path);
     h->count += hidden;
     return hidden;
 }

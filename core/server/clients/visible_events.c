@@ -22,9 +22,9 @@ static struct event_verdict *verdicts_for(struct buf *all, size_t events)
 
 static bool may_read(struct permission_request *who, struct bytes path, uint64_t *steps)
 {
-    if (who == NULL || who->only_notes) return true;
+    if (who == NULL) return true;
     who->steps = steps;
-    const bool may = who->may(who, PERMISSION_READ, path);
+    const bool may = rules_let(who, PERMISSION_READ, path);
 
     who->steps = NULL;
     return may;
@@ -39,13 +39,13 @@ struct firing_check {
     struct bytes open; /* for acl_above_may_hide() */
     struct above {
         const struct event *event;
-        enum acl_verdict verdict;
+        enum visibility verdict;
         size_t len;
     } above; /* from conn_acl_judge_above(), for the latest event */
 };
 
-static enum acl_verdict judge_event(const struct firing_check *k, const struct event *e,
-                                    struct event_verdict *v)
+static enum visibility judge_event(const struct firing_check *k, const struct event *e,
+                                   struct event_verdict *v)
 {
     if (k->who != NULL && !k->who->only_notes) {
         if (k->rules == 0 || v->rules != k->rules || v->zxid != k->zxid)
@@ -53,19 +53,19 @@ static enum acl_verdict judge_event(const struct firing_check *k, const struct e
         v->zxid = k->zxid;
         v->rules = k->rules;
         meter_add(k->conn, METER_PERMISSION_STEPS + e->path.len / (4 * WATCH_STEP_BYTES));
-        if (!v->may) return ACL_HIDES;
+        if (!v->may) return HIDDEN_NODE;
     }
-    return k->checks_acls ? conn_acl_judge(k->conn, e, k->zxid) : ACL_SHOWS;
+    return k->checks_acls ? conn_acl_judge(k->conn, e, k->zxid) : VISIBLE;
 }
 
 /* Once for all watches of the connection. ZooKeeper's recursive watches check only the node itself. */
-static enum acl_verdict judge_above(struct firing_check *k, const struct event *e,
-                                    struct event_verdict *v, const struct watch_firing *f)
+static enum visibility judge_above(struct firing_check *k, const struct event *e,
+                                   struct event_verdict *v, const struct watch_firing *f)
 {
-    if (!f->tree) return ACL_SHOWS;
+    if (!f->tree) return VISIBLE;
     if (k->above.event != e) {
-        k->above = (struct above){ .event = e, .verdict = ACL_SHOWS };
-        if (!conn_is_bound_by_acls(k->conn)) return ACL_SHOWS;
+        k->above = (struct above){ .event = e, .verdict = VISIBLE };
+        if (!conn_is_bound_by_acls(k->conn)) return VISIBLE;
         if (v->above_zxid != k->zxid) {
             v->above_zxid = k->zxid;
             v->above_may_hide = acl_above_may_hide(k->conn->service, e, k->zxid, &k->open);
@@ -74,16 +74,23 @@ static enum acl_verdict judge_above(struct firing_check *k, const struct event *
             k->above.verdict = conn_acl_judge_above(k->conn, e, k->zxid, &k->above.len);
     }
     return k->above.len >= f->path_len && e->path.len > f->path_len ? k->above.verdict
-                                                                    : ACL_SHOWS;
+                                                                    : VISIBLE;
 }
 
 /* The client has lost a watch's path, a hidden event has used up its watch, or it did not see all of
  * a tree until now. A ZooKeeper client may watch any path, so it must not notice a hidden event. */
 static bool needs_reload(const struct firing_check *k, const struct watch_firing *f,
-                         enum acl_verdict verdict)
+                         enum visibility verdict)
 {
-    if (verdict == ACL_UNKNOWN || (f->tree && f->since < k->since)) return true;
-    return verdict == ACL_HIDES && (f->once || (!f->tree && resumes_watches(k->conn)));
+    if (verdict == ACL_IS_LOST || (f->tree && f->since < k->since)) return true;
+    return verdict == HIDDEN_NODE && (f->once || (!f->tree && resumes_watches(k->conn)));
+}
+
+static bool withholds_value(const struct conn *c, const struct event *e,
+                            const struct watch_firing *f)
+{
+    return c->service->feed.audience == WATCH_FIRE_RUNS && f->value && e->data.len > 0 &&
+           !conn_may_replay_value(c, e);
 }
 
 bool visible_events_choose(const struct conn *c, uint64_t zxid,
@@ -97,7 +104,7 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
         verdicts_for(&c->service->verdicts, changes_count(changes));
     const struct watch_firing *f = *firings;
     struct buf *chosen = &c->service->chosen;
-    enum acl_verdict of_event = ACL_SHOWS;
+    enum visibility of_event = VISIBLE;
     bool hides = false;
 
     k.who = conn_authorize(c);
@@ -111,13 +118,14 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
         struct event_verdict *v = &verdicts[f[i].event];
 
         if (i == 0 || f[i].event != f[i - 1].event) of_event = judge_event(&k, e, v);
-        const enum acl_verdict verdict =
-            of_event == ACL_SHOWS ? judge_above(&k, e, v, &f[i]) : of_event;
+        const enum visibility verdict =
+            of_event == VISIBLE ? judge_above(&k, e, v, &f[i]) : of_event;
 
         if (needs_reload(&k, &f[i], verdict)) return false;
-        if (verdict == ACL_SHOWS && hides) buf_put(chosen, &f[i], sizeof *f);
-        if (verdict == ACL_HIDES && !hides) buf_put(chosen, f, i * sizeof *f);
-        hides |= verdict == ACL_HIDES;
+        if (verdict == VISIBLE && withholds_value(c, e, &f[i])) return false;
+        if (verdict == VISIBLE && hides) buf_put(chosen, &f[i], sizeof *f);
+        if (verdict == HIDDEN_NODE && !hides) buf_put(chosen, f, i * sizeof *f);
+        hides |= verdict == HIDDEN_NODE;
     }
     if (!hides) return true;
     *firings = (const struct watch_firing *) (const void *) chosen->ptr;

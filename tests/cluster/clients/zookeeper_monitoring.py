@@ -169,4 +169,12 @@ def an_expensive_response_is_reused_for_a_second():
     wait_for(lambda: count() > stale, "the response is renewed")
 
 
+@rule
+def a_watch_report_limits_its_lookups_of_directories():
+    client = zk.Client(["127.0.0.1:%d" % port], 30000)
+    for i in range(300):
+        client.do(zk.EXISTS, zk.seen("/%d" % i + "/d" * 500, True))
+    wait_for(lambda: "The list is incomplete" in command("wchc"), "the report is cut")
+
+
 run()

@@ -244,6 +244,19 @@ def a_private_directory_hides_the_names_below_it_from_watches_and_four_letter_co
 
 
 @rule
+def diagnostics_hide_the_names_in_a_private_directory():
+    create("/busy", protection=PRIVATE)
+
+    def report(reader):
+        for _ in range(32):
+            refusal(root, "stat", "/busy/customer")
+        return repr(reader.call("top"))
+    wait_for(lambda: "customer" in report(root), "the administrator sees it")
+    text = wait_for(lambda: "(hidden)" in (seen := report(stranger)) and seen, "it is hidden")
+    assert "customer" not in text, text
+
+
+@rule
 def a_directory_that_became_private_later_hides_no_earlier_event_silently():
     since = root.call("create", "/again/d/x", b"", parents=True)["zxid"]
     root.call("delete", "/again/d/x")

@@ -92,6 +92,13 @@ static bool leaves_private_directory(struct tree_walk *w, const struct read_args
     return true;
 }
 
+/* Only the data of a configuration's version is private. */
+static bool omits(struct nodes_page *page, const struct read_args *args, struct bytes path)
+{
+    if (args->data || visibility_config_of(path).len == 0) return hidden_is(&page->hidden, path, false);
+    return hidden_is(&page->hidden, path_parent(path), false) || hidden_is(&page->hidden, path, true);
+}
+
 /* `c` is NULL on a thread that only prefetches. */
 static struct nodes_page tree_page(struct kv_view *view, const struct read_args *args,
                                    size_t climbed_len, const struct conn *c, struct buf *nodes)
@@ -107,7 +114,7 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
     if (limit == 0 || limit > PAGE_NODES_MAX) limit = PAGE_NODES_MAX;
     buf_clear(nodes);
     /* Otherwise `partial` would let a client search for hidden names with its cursor. */
-    if (args->after.len > 0 && hidden_is(&page.hidden, args->after, false))
+    if (args->after.len > 0 && omits(&page, args, args->after))
         page.hides_data = !path_is_reserved(args->after);
     tree_walk_init(&w, view, args->path, args->after);
     w.omits_data = true;
@@ -137,7 +144,7 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
         /* An ACL that denies reading a node also denies listing its children. */
         w.has_left = c != NULL && conn_acl_hides(c, buf_bytes(&w.path), &n);
         page.hidden.count += w.has_left;
-        if (w.has_left || hidden_is(&page.hidden, buf_bytes(&w.path), false)) {
+        if (w.has_left || omits(&page, args, buf_bytes(&w.path))) {
             page.hides_data |= !path_is_reserved(buf_bytes(&w.path));
             continue;
         }

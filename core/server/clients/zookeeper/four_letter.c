@@ -273,7 +273,7 @@ static void say_envi(struct buf *out, struct conn *c)
 
 static void say_dump(struct buf *out, struct conn *c)
 {
-    struct public_names names = { .view = driver_view(c->service->driver) };
+    struct public_names names = { .conn = c };
     struct buf key = { 0 }, paths = { 0 };
     uint32_t count = 0, owners = 0;
     uint64_t owner = 0;
@@ -283,6 +283,7 @@ static void say_dump(struct buf *out, struct conn *c)
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
         const uint64_t of = get_u64_be(key.ptr + 1);
 
+        meter_add_name(c, key.len);
         if (!zk_lists_path(c, &names, path)) continue;
         if (of != owner) buf_printf(&paths, "0x%" PRIx64 ":\n", of);
         owners += of != owner;
@@ -294,7 +295,7 @@ static void say_dump(struct buf *out, struct conn *c)
     buf_printf(out, "SessionTracker dump:\nephemeral nodes dump:\n");
     buf_printf(out, "Sessions with Ephemerals (%u):\n", owners);
     buf_put_bytes_raw(out, buf_bytes(&paths));
-    buf_fini(&names.parent);
+    zk_end_listing(out, &names);
     buf_fini(&paths);
     buf_fini(&key);
 }

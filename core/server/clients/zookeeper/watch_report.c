@@ -56,10 +56,17 @@ bool zk_lists_path(const struct conn *c, struct public_names *names, struct byte
     return c->service->config->access == ACCESS_CLOSED || public_names_have(names, path);
 }
 
+void zk_end_listing(struct buf *out, struct public_names *names)
+{
+    if (names->is_cut)
+        buf_put_text(out, "The list is incomplete: it has too many directories\n");
+    buf_fini(&names->parent);
+}
+
 void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first)
 {
     struct watched_list l = { .asker = c };
-    struct public_names names = { .view = driver_view(c->service->driver) };
+    struct public_names names = { .conn = c };
     const struct watched *last = NULL;
 
     watch_each(&c->service->feed.watches, add_watched, &l);
@@ -87,7 +94,7 @@ void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first)
         }
     }
     buf_printf(out, "\n");
-    buf_fini(&names.parent);
+    zk_end_listing(out, &names);
     buf_fini(&l.items);
     buf_fini(&l.paths);
 }

@@ -12,5 +12,6 @@ void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first);
  * paths. Otherwise anybody does, without a login. */
 struct public_names;
 bool zk_lists_path(const struct conn *c, struct public_names *names, struct bytes path);
+void zk_end_listing(struct buf *out, struct public_names *names);
 
 #endif
