@@ -10,7 +10,6 @@
 #include "cli/common/listing.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
-#include "core/base/utf8.h"
 
 enum { FLUSH_BYTES = 65536 };
 
@@ -92,11 +91,7 @@ static void put_json(struct printing *p, struct bytes name, uint64_t level,
 {
     buf_put_bytes_raw(&p->text, bytes_str(level == 0 ? "{\"path\":" : "{\"name\":"));
     json_put_string(&p->text, name);
-    if (data != NULL) {
-        buf_put_bytes_raw(&p->text, BYTES_LIT(",\"data\":"));
-        json_from_msgpack(&p->text, data);
-        if (!utf8_is_text(rpc_bytes(data))) json_put_data_member(&p->text, rpc_bytes(data));
-    }
+    if (data != NULL) json_put_data_member(&p->text, rpc_bytes(data));
     if (level < p->levels) buf_put_bytes_raw(&p->text, BYTES_LIT(",\"children\":["));
 }
 

@@ -240,12 +240,18 @@ static int read_input(struct txn_ops *t)
 
 static void put_result_json(struct buf *out, const msgpack_object *result)
 {
-    const struct bytes data = field_bytes(result, "data");
+    const size_t start = out->len;
 
-    json_from_msgpack(out, result);
-    if (utf8_is_text(data)) return;
-    out->len--; /* reopens the object */
-    json_put_data_member(out, data);
+    if (utf8_is_text(field_bytes(result, "data"))) return json_from_msgpack(out, result);
+    for (uint32_t i = 0; i < result->via.map.size; i++) {
+        const msgpack_object_kv *member = &result->via.map.ptr[i];
+
+        if (bytes_equal(rpc_bytes(&member->key), BYTES_LIT("data"))) continue;
+        buf_printf(out, ",\"%.*s\":", PRINTED(rpc_bytes(&member->key)));
+        json_from_msgpack(out, &member->val);
+    }
+    json_put_data_member(out, field_bytes(result, "data"));
+    out->ptr[start] = '{'; /* in place of the first comma */
     buf_put_u8(out, '}');
 }
 

@@ -77,10 +77,9 @@ def every_command_prints_binary_data_as_get_does() -> None:
     tree = printed("tree", "/binary", "--data")
     read = printed("txn", "get /binary", "get /binary/text")
     for node in (printed("get", "/binary"), tree, read["results"][0], export("/binary")[0]):
-        same(node.get("data_base64"), "/wA=", str(node))
+        same((node.get("data_base64"), "data" in node), ("/wA=", False), str(node))
     for node in (tree["children"][0], read["results"][1]):
         same((node["data"], "data_base64" in node), ("t", False), "text")
-    assert "data" in tree and "data" in read["results"][0], "a release only adds fields"
     assert read["zxid"] > 0, read
     change = printed("history", "/binary", "--limit", "1")
     same([change.get(name) for name in ("kind", "old", "old_base64", "new", "new_base64")],
