@@ -28,6 +28,37 @@ def call(function, args):
     return session.write("call", function, args)["value"]
 
 
+def leave_items_in_every_state(path):
+    """Returns their values."""
+    ends = [None, ("give_back", {"unused": True}), ("give_back", {}), ("retry", {"delay": 100})]
+    cases = [(end, options) for end in ends for options in ({}, {"max_attempts": 2})]
+    cases.append((("retry", {}), {"max_attempts": 1, "id": "dead"}))
+    for number, (_, options) in enumerate(cases):
+        call("queue.add", {"path": path, "value": str(number), **options})
+    claims = [call("queue.claim", {"path": path}) for _ in cases]
+    for claim, (end, _) in zip(claims, cases):
+        if end:
+            call("queue." + end[0], {**claim, **end[1]})
+        else:
+            session.write("delete", claim["path"])
+    return [str(number) for number in range(len(cases))]
+
+
+def drain(path, values):
+    call("queue.requeue", {"path": path, "id": "dead"})
+    same(sorted(call("queue.take", {"path": path})["value"] for _ in values), values)
+    same({key: count for key, count in call("queue.state", {"path": path}).items() if count}, {})
+
+
+@rule
+def queues_drain_after_an_upgrade_and_after_a_rollback():
+    for path, build in (("/up", NEW), ("/down", released())):
+        values = leave_items_in_every_state(path)
+        cluster.stop(1)
+        cluster.start(1, build)
+        drain(path, values)
+
+
 @rule
 def deadlines_survive_a_crash():
     for function, args in FEATURES:
