@@ -26,6 +26,7 @@ struct parser {
     const struct command_table *table;
     const struct command *command; /* NULL: not named yet */
     const char *group;             /* "dev" was read, its second word is to come */
+    bool lists_all;                /* "help all" */
     struct options *o;
 };
 
@@ -110,29 +111,53 @@ static const char *const topic_titles[TOPIC_COUNT] = {
     [TOPIC_SHELL] = "shell and manual",
 };
 
-/* Prints nothing if the topic has no command in `group`. */
-static void print_topic(const struct command_table *table, const char *group,
-                        enum command_topic topic)
+static bool is_common(const struct command *c)
 {
+    static const char *const names[] = {
+        "create", "get", "set", "delete", "ls", "watch", "history", "revert", "lock", "elect",
+        "call", "recipe put", "status", "doctor", "why", "deploy new", "user add", "user allow",
+        "backup save", "dev start",
+    };
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(c->name, names[i]) == 0) return true;
+    }
+    return false;
+}
+
+static bool is_listed(const struct parser *p, const struct command *c)
+{
+    return p->group != NULL ? is_in_group(c, p->group) : p->lists_all || is_common(c);
+}
+
+/* Prints nothing if no command of the topic is listed. */
+static void print_topic(const struct parser *p, enum command_topic topic)
+{
+    const struct command_table *table = p->table;
     bool titled = false;
 
     for (size_t i = 0; i < table->count; i++) {
         const struct command *c = &table->commands[i];
 
-        if (c->topic != topic || !is_in_group(c, group)) continue;
+        if (c->topic != topic || !is_listed(p, c)) continue;
         if (!titled) printf("\n%s:\n", topic_titles[topic]);
         titled = true;
         printf("  %-16s %s\n", c->name, c->summary);
     }
 }
 
-static void print_overview(const struct command_table *table, const char *group)
+static void print_overview(const struct parser *p)
 {
+    const char *group = p->group;
+
     printf("usage: tidelock %s%sCOMMAND [arguments]\n", group == NULL ? "" : group,
            group == NULL ? "" : " ");
     for (enum command_topic topic = 0; topic < TOPIC_COUNT; topic++) {
-        print_topic(table, group, topic);
+        print_topic(p, topic);
     }
+    if (group == NULL && !p->lists_all)
+        printf("\n`tidelock help all` lists all commands, and `tidelock help GROUP` those of a group,\n"
+               "such as config, recipe, deploy, user or backup.\n");
     printf("\nglobal flags:\n");
     print_flags(GLOBAL_FLAGS);
     printf("  --version                    print the version (must precede any command)\n\n"
@@ -426,7 +451,8 @@ static int parse_word(struct parser *p, const char *word)
             return -1;
         }
         if (p->group == NULL && strcmp(word, "help") == 0) return flag_set(p, FLAG_HELP, "");
-        return unknown_command(p, word);
+        p->lists_all = options_given(p->o, FLAG_HELP) && strcmp(word, "all") == 0;
+        return p->lists_all ? -1 : unknown_command(p, word);
     }
     if (p->o->words_count == p->command->words_max) {
         return report_usage(p->o->command,
@@ -511,7 +537,7 @@ int options_parse(const struct command_table *table, char **argv, struct options
         if (p.command != NULL) {
             print_command_help(p.command);
         } else {
-            print_overview(table, p.group);
+            print_overview(&p);
         }
         return CLI_OK;
     }

@@ -89,7 +89,7 @@ def metrics() -> str:
 
 
 def cli() -> str:
-    return block(output("tidelock", "--help"))
+    return block(output("tidelock", "help", "all"))
 
 
 def protocol() -> str:

@@ -1,6 +1,6 @@
 """json_output.py -- with `-o json`, the standard output of every command is JSON.
 
-Method: one script runs each command that `tidelock --help` lists, against a development cluster.
+Method: one script runs each command that `tidelock help all` lists, against a development cluster.
 """
 import json
 import os
@@ -185,7 +185,7 @@ def is_json(text):
 
 @rule
 def the_script_has_every_command():
-    listing = subprocess.run([TIDELOCK, "--help"], capture_output=True, text=True, check=True)
+    listing = subprocess.run([TIDELOCK, "help", "all"], capture_output=True, text=True, check=True)
     commands = set(re.findall(r"^  ([a-z]+(?: [a-z]+)?) ", "\n".join(
         line[:19] + " " for line in listing.stdout.split("global flags")[0].splitlines()), re.M))
     assert len(commands) > 90, commands

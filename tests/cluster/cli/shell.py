@@ -53,7 +53,7 @@ def found(*words: str) -> list[str]:
 for path in ("/app/limits/upload", "/app/limits/down load", "/apple", "/bär"):
     cli("create", path, "10MB", "--parents")
 topics = {title: [line[2:18].strip() for line in lines.splitlines()] for title, lines in
-          re.findall(r"^(\S.*):\n((?:  [a-z].*\n)+)", cli("--help"), re.M)}
+          re.findall(r"^(\S.*):\n((?:  [a-z].*\n)+)", cli("help", "all"), re.M)}
 commands = [command for listed in topics.values() for command in listed]
 
 
@@ -63,6 +63,13 @@ def help_lists_each_command_once_under_its_topic() -> None:
     assert "txn" in topics["nodes"] and "call" in topics["recipes"], topics
     same(re.findall(r"^(\S.*):$", cli("recipe", "--help"), re.M), ["recipes", "global flags"],
          "the sections in the help of one group")
+
+
+@rule
+def the_first_help_has_twenty_commands_and_names_the_full_list() -> None:
+    text = cli("--help")
+    same(len(re.findall(r"^  [a-z]", text, re.M)), 20, text)
+    assert "`tidelock help all`" in text, text
 
 
 @rule
