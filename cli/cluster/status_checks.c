@@ -80,6 +80,7 @@ static void take_status(void *ctx, const msgpack_object *result)
     a->cluster = field_uint(result, "cluster_id");
     a->recoveries = field_uint(result, "recoveries");
     a->joined = a->cluster != 0;
+    a->key_until_ms = field_uint(result, "key_until_ms");
     a->serving = field_is_true(result, "serving");
     a->obsolete = field_is_true(result, "obsolete");
     a->has_quotas = field_is_true(result, "has_quotas");

@@ -37,6 +37,7 @@ struct server_status {
     bool obsolete;   /* The cluster was restored or recovered without this server. */
     bool has_migrations, has_quotas;
     uint64_t cluster, recoveries;
+    uint64_t key_until_ms; /* When this client's key expires, or 0. */
     /* How far the cluster's latest timestamp is ahead of the servers' clocks. */
     uint64_t time_ahead_s;
     /* Sets of server IDs. Each server is the bit 1 << (id - 1). */

@@ -107,6 +107,15 @@ static void check_quorum(struct findings *f)
     }
 }
 
+static void check_own_key(struct findings *f, uint64_t until_ms)
+{
+    const uint64_t warn_ms = UINT64_C(24) * 3600 * 1000 * CHECK_CERT_WARN_DAYS;
+
+    if (until_ms == 0 || until_ms > clock_utc_ms() + warn_ms) return;
+    findings_add(f, FINDING_WARN, "certificate", "get a new key with `tidelock user add`",
+                 "this client's access key expires at %s", report_time(until_ms).text);
+}
+
 static bool is_upgrade_unfinished(void)
 {
     if (statuses.leader < 0) return false;
@@ -506,6 +515,7 @@ int command_doctor(const struct options *o)
     if (has_quorum() && statuses.at[statuses.leader].has_quotas)
         quota_check(&f, &servers.at[statuses.leader], limit_ms);
     certificate_check(&f, o);
+    if (has_quorum()) check_own_key(&f, statuses.at[statuses.leader].key_until_ms);
     /* Check migrations only if there are any. The check needs `admin` or an `own` rule, and the
      * server records a denial for users who have neither. */
     if (has_quorum() && statuses.at[statuses.leader].has_migrations) migration_check(&f, o);

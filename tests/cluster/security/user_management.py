@@ -215,4 +215,11 @@ def user_commands_warn_exactly_when_rules_are_not_enforced() -> None:
         assert "not enforced" in done.stderr and "access" in done.stderr, (words, done)
 
 
+@rule
+def doctor_reports_that_its_own_key_expires_soon() -> None:
+    for name, ttl in (("brief", "1h"), ("lasting", "1000h")):
+        cluster.cli("user", "add", name, "--ttl", ttl, check=True)
+        same("access key expires" in cluster.cli("doctor", user=name)[1], name == "brief", name)
+
+
 run(cluster.log_tails)

@@ -399,7 +399,7 @@ static void put_failing_timers(const struct conn *c, struct buf *out)
     put_list(out, "failing_timers", &list);
 }
 
-enum { HEALTH_FIELDS = 20 };
+enum { HEALTH_FIELDS = 21 };
 
 static bool has_migrations(const struct service *s)
 {
@@ -419,6 +419,14 @@ static void put_awaited(const struct service *s, struct buf *out)
     buf_fini(&peers);
 }
 
+/* 0 unless the connection has a key that expires. */
+static uint64_t key_until_ms(const struct conn *c)
+{
+    struct key_record key;
+
+    return principal_key_read(driver_view(c->service->driver), c->who.key, &key) ? key.until_ms : 0;
+}
+
 static void put_health(const struct conn *c, struct buf *out)
 {
     const struct service *s = c->service;
@@ -434,6 +442,7 @@ static void put_health(const struct conn *c, struct buf *out)
     put_bool(out, "disk_low", facts.disk_low);
     put_bool(out, "bundle_outdated", facts.bundle_outdated);
     put_bool(out, "keys_suspended", facts.keys_suspended);
+    put_uint(out, "key_until_ms", key_until_ms(c));
     put_awaited(s, out);
     put_uint(out, "boot_faults", facts.boot_faults);
     put_str(out, "start_error", facts.start_error);
