@@ -155,7 +155,8 @@ static void a_subtree_below_deeply_nested_quotas_changes_only_in_steps(void)
     for (int steps = 0; exists(top) && steps < 100; steps++) {
         IS(tx_delete_tree(&t, bytes_str(top), true, &deleted), 0);
         OK(deleted.nodes < 20);
-        keep_tx();
+        keep_tx_unchecked(); /* a check counts the subtree once for each quota */
+        if (steps == 0 || !exists(top)) tree_check(&state.view);
     }
     OK(!exists(top));
 }
