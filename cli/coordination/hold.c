@@ -247,6 +247,11 @@ static int take(struct holding *h)
         buf_fini(&options);
         return code;
     }
+    if (h->kind->worker == NULL && h->kind->give_back == NULL) {
+        pack_cstr(&options, "grant");
+        pack_bool(&options, true);
+        request.options_count++;
+    }
     request.options = buf_bytes(&options);
     pack_cstr(&params, h->kind->take);
     h->kind->pack_take(&params, h->o);
@@ -303,7 +308,8 @@ static int limit_hold(struct holding *h)
 
     if (h->remaining_ms < 0 || h->kind->worker != NULL) return 0;
     /* Unlike --max-hold, a recipe's own limit includes no time to stop the command. */
-    if (h->release.len > 0) guardian_shorten_margins(&h->guardian, (uint64_t) h->remaining_ms);
+    if (h->release.len > 0 && !options_given(h->o, FLAG_MAX_HOLD))
+        guardian_shorten_margins(&h->guardian, (uint64_t) h->remaining_ms);
     if (clock_now_ms() - h->asked_ms > HOLD_REFRESH_MS) {
         pack_remaining_function(&params, h->kind);
         pack_grant(&params, h, 0);

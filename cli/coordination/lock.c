@@ -87,19 +87,23 @@ static const struct hold_kind ANY_LOCK = {
 
 /* --- a declared grant --- */
 
-/* With --wait 0, `try` replaces a member of that name. */
-static void pack_members(struct buf *params, msgpack_object_map map, bool try_only)
+/* With --wait 0 or --max-hold, `try` or `max_hold` replaces a member of that name. */
+static void pack_members(struct buf *params, msgpack_object_map map, const struct options *o)
 {
+    const bool try_only = options_number(o, FLAG_WAIT, 1) == 0;
+    const bool is_limited = options_given(o, FLAG_MAX_HOLD);
     struct buf members = { 0 };
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < map.size; i++) {
         if (try_only && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("try"))) continue;
+        if (is_limited && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("max_hold"))) continue;
         pack_object(&members, &map.ptr[i].key);
         pack_object(&members, &map.ptr[i].val);
         count++;
     }
-    pack_map(params, count + try_only);
+    pack_map(params, count + try_only + is_limited);
+    pack_max_hold(params, o);
     buf_put_bytes_raw(params, buf_bytes(&members));
     buf_fini(&members);
     if (!try_only) return;
@@ -118,7 +122,7 @@ static const char *try_pack_call(struct buf *params, const struct options *o)
     if (json_to_msgpack(bytes_str(o->words_count > 0 ? o->words[0] : "{}"), &packed, &why)) {
         (void) msgpack_unpack_next(&args, (const char *) packed.ptr, packed.len, NULL);
         why = args.data.type == MSGPACK_OBJECT_MAP ? NULL : "it is another value";
-        if (why == NULL) pack_members(params, args.data.via.map, options_number(o, FLAG_WAIT, 1) == 0);
+        if (why == NULL) pack_members(params, args.data.via.map, o);
     }
     msgpack_unpacked_destroy(&args);
     buf_fini(&packed);
@@ -137,11 +141,10 @@ static int hold_declared(const struct options *o)
     const char *why = o->words_count > 1 ? "there are several" : try_pack_call(&unused, o);
 
     buf_fini(&unused);
-    if (!is_plain_lock(o) || options_given(o, FLAG_MAX_HOLD) || options_given(o, FLAG_DELAY) ||
-        options_given(o, FLAG_LABEL)) {
+    if (!is_plain_lock(o) || options_given(o, FLAG_DELAY) || options_given(o, FLAG_LABEL)) {
         return report_usage(o->command,
                             "--call cannot be combined with --limit, --shared, --exclusive, "
-                            "--delay, --max-hold or --label; pass the function's own arguments");
+                            "--delay or --label; pass the function's own arguments");
     }
     if (why != NULL) {
         return report_usage(o->command,

@@ -51,6 +51,12 @@ func (c *Client) acquire(ctx context.Context, kind grantKind, function string, a
 		kind.release = ending{function: release}
 		delete(options, releaseKey)
 	}
+	if kind.release.function == "" {
+		if options == nil {
+			options = Map{}
+		}
+		options["grant"] = true
+	}
 	sent := make(Map, len(args))
 	for name, value := range args {
 		sent[name] = value

@@ -203,6 +203,8 @@ static void build_acquire(struct client_call *call, tl_client *c, const char *fu
     check_paths(call, args);
     call->grant.is_one_unit = true;
     call->grant.release_name = o->release;
+    if (o->release == NULL && call->grant.function->release == NULL)
+        pack_bool(call_option(call, "grant"), true);
     if (o->release != NULL) call->grant.release = function_of(o->release, &DECLARED_RELEASE);
     call_options(call, &(tl_call_options){ .size = sizeof(tl_call_options), .timeout_ms = o->timeout_ms }, 0);
     call_wait_limit(call, o->wait_ms);

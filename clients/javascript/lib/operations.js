@@ -145,6 +145,7 @@ async function call (core, name, args, allOptions, how = {}) {
   const { wait, timeout, signal, ...options } = checkOptions(allOptions)
   const waitMs = duration('wait', wait ?? (options.timeout_ms || undefined))
   const timeoutMs = duration('timeout', timeout)
+  if (how.isAcquisition && !kind?.release) options.grant = true
   const request = createWrite(core, 'call', [name, args], options, isOwn ? OWN : how)
   request.waitUntil = now() + Math.min(waitMs, timeoutMs)
   request.insists = how.isRelease || known.isRelease

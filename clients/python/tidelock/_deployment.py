@@ -32,8 +32,8 @@ class Deployment:
     """Run `step` until it returns the names of the stored recipes, and pause between the steps."""
 
     def __init__(self, directory: Directory, timeout: Optional[float],
-                 guard: Callable[[], Guards], log: Callable[..., None]) -> None:
-        self._until, self._guard, self._log = ops.deadline(timeout), guard, log
+                 guard: Callable[[], Guards]) -> None:
+        self._until, self._guard = ops.deadline(timeout), guard
         self._files = _read_directory(directory)
         self._stored: List[str] = []
         self._attempts = 0

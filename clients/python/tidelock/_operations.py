@@ -276,6 +276,8 @@ def _hold(request: Write, release: str = "") -> Operation[Optional[Hold]]:
     if not isinstance(release, str):
         raise make_error("bad_params", "`release` must be the name of a recipe function")
     request.kind, request.made_at = kind_of(request.function, release), clock()
+    if not request.kind.release:
+        request.extra = {**request.extra, "grant": True}
     request.wants_hold, request.is_nested = True, is_in_block()
     hold: Optional[Hold] = yield request
     if not hold:

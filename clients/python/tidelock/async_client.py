@@ -404,7 +404,7 @@ class AsyncClient(BaseClient):
 
         It skips tests and waits for data migrations, so a program can call it at every start.
         """
-        deployment = Deployment(directory, timeout, self._guard, self._current().engine.log)
+        deployment = Deployment(directory, timeout, self._guard)
         while (stored := await self._run(deployment.step())) is None:
             await asyncio.sleep(POLL_S)
         return stored

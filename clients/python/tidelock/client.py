@@ -402,7 +402,7 @@ class Client(BaseClient):
 
         It skips tests and waits for data migrations, so a program can call it at every start.
         """
-        deployment = Deployment(directory, timeout, self._guard, self._current().engine.log)
+        deployment = Deployment(directory, timeout, self._guard)
         while (stored := self._run(deployment.step())) is None:
             time.sleep(POLL_S)
         return stored

@@ -112,6 +112,26 @@ static int call_wait(struct resolver *r, struct parked_call *c, bool has_cancel)
     return 0;
 }
 
+/* The caller could not release what the function has taken. A recipe that passes on another recipe's
+ * grant need not declare one, so the result decides. A false match only leaves the check to the client. */
+static void reject_unless_grant(struct script_result *out, const struct request *q)
+{
+    const struct bytes value = buf_bytes(&out->value), key = BYTES_LIT("\254release_with");
+
+    if (out->outcome != SCRIPT_DONE || out->is_grant || value.len == 0 ||
+        bytes_equal(value, BYTES_LIT("\300")) || memmem(value.ptr, value.len, key.ptr, key.len) != NULL)
+        return;
+    out->outcome = SCRIPT_ERROR;
+    out->code = ERR_BAD_PARAMS;
+    buf_clear(&out->value);
+    buf_clear(&out->paths);
+    buf_printf(&out->message,
+               "%.*s.%.*s does not declare a grant, so its writes were discarded: add `grant = {}` "
+               "to its entry in the recipe's `about` table",
+               (int) q->recipe.len, (const char *) q->recipe.ptr, (int) q->function.len,
+               (const char *) q->function.ptr);
+}
+
 void call_run_script(struct resolver *r, const struct parked_call *c, const struct request *q,
                        struct buf *sources, bool cancel)
 {
@@ -132,6 +152,7 @@ void call_run_script(struct resolver *r, const struct parked_call *c, const stru
     script_result_clear(&r->out);
     r->tx.by = c->asker.by; /* also for a built-in `cancel`, which has no txn_ask() */
     call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
+    if (q->expects_grant && !cancel) reject_unless_grant(&r->out, q);
     r->calls->own_ops = r->tx.ops.len;
     r->fuel += r->out.fuel;
     r->runs++;

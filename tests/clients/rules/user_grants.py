@@ -190,10 +190,12 @@ def a_grant_is_given_back_even_if_its_release_function_fails(s: Context) -> None
 
 @rule
 def an_undeclared_grant_needs_a_release_function(s: Context) -> None:
-    """Without one, `acquire` fails with `bad_params`, and says how to declare a grant."""
+    """Without one, `acquire` fails with `bad_params`, says how to declare a grant, and writes nothing:
+    send the option `grant`."""
     install(s)
     s.driver.do(*acquire(s, "undeclared", release=function_of(s, "exit")))
     s.driver.do("release", s.at("undeclared"))
     same(nodes(s, "undeclared"), [], "the nodes after the release")
     assert "declar" in s.driver.fails("bad_params", *acquire(s, "undeclared")).text
+    same(nodes(s, "undeclared"), [], "the nodes after the rejected call")
     s.driver.fails("bad_params", "acquire", "counter.add", "key", {"args": {"path": s.at("c")}})

@@ -68,9 +68,17 @@ def wait_and_timeout_limit_the_wait() -> None:
 def no_command_runs_without_a_grant() -> None:
     status, out, err = cli("lock", "--call", "lock.holder", '{"path": "/d"}', "--", "echo", "ran")
     assert status != OK and out == "" and "does not declare a grant" in err, err
+    status, _, err = cli("lock", "--call", "counter.add", '{"path": "/count"}', "--", "true")
+    assert status != OK and "does not declare a grant" in err and not exists("/count"), err
     fails(USAGE, "one JSON object", *ACQUIRE, "/path", "--", "true")
     fails(USAGE, "one JSON object", *ACQUIRE, "[]", "--", "true")
-    fails(USAGE, "own arguments", *ACQUIRE, "{}", "--max-hold", "1s", "--", "true")
+    fails(USAGE, "own arguments", *ACQUIRE, "{}", "--delay", "1s", "--", "true")
+
+
+@rule
+def max_hold_stops_the_command() -> None:
+    status, _, err = cli(*ACQUIRE, '{"path": "/limited"}', "--max-hold", "200ms", "--", "sleep", "100")
+    assert status != OK and "--max-hold" in err, err
 
 
 @rule

@@ -115,7 +115,7 @@ end)
 
 rule("a function that declares no grant needs the option release", function()
   assert(fails("bad_params", other:acquire("plain.take")):find("grant = {}", 1, true))
-  assert(other:delete("/plain"))
+  assert(not other:stat("/plain"))
   local grant <const> = assert(other:acquire("plain.take", nil, { release = "plain.give" }))
   assert(other:create("/refuse"))
   assert(select(2, grant:release()).code == "refused")

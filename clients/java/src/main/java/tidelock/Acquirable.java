@@ -149,7 +149,9 @@ public class Acquirable<G extends Tidelock.Grant> {
 
     private Request request(View view, Map<String, Object> arguments, Duration wait) {
         copies.use();
-        return Request.call(function, arguments, view.acquisition(calls.engine(), Calls.waiting(wait))).acquiring(kind);
+        var options = view.acquisition(calls.engine(), Calls.waiting(wait));
+        return Request.call(function, arguments, kind.release() == null ? Values.with(options, "grant", true) : options)
+                .acquiring(kind);
     }
 
     private static long remainingNanos(Object result) {

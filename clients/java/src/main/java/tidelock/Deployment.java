@@ -38,7 +38,7 @@ final class Deployment {
         }
     }
 
-    List<String> run(Log log) {
+    List<String> run() {
         for (int attempt = 1;; attempt++) {
             var plan = awaitPlan(false);
             var changed = Values.list(plan.get("changed")).stream().map(String::valueOf).toList();

@@ -582,7 +582,7 @@ public final class Tidelock implements AutoCloseable {
 
     /**
      * Stores a directory's changed recipes in one transaction, and waits for their data migrations. Tests are skipped.
-     * A program can call it at every start, and an older release's files replace nothing. Use
+     * A program can call it at every start, and an earlier deployment's files are refused. Use
      * {@link #withTimeout} to limit the wait.
      *
      * @param directory contains the files NAME.lua
@@ -591,7 +591,7 @@ public final class Tidelock implements AutoCloseable {
     public List<String> putRecipes(Path directory) {
         var root = view(calls.timeoutNanos(), calls.limitsWaiting(), calls.opensSession(), Prefix.NONE);
         long limitNanos = calls.limitsWaiting() ? calls.timeoutNanos() : Calls.FOREVER;
-        return new Deployment(root, directory, limitNanos).run(calls.engine().log);
+        return new Deployment(root, directory, limitNanos).run();
     }
 
     /**
