@@ -82,7 +82,8 @@ static const struct command commands[] = {
     { TOPIC_COORDINATION, "lock", "PATH ... -- COMMAND ...",
       "run a command while holding a lock", LOCK_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(HOLDERS) | FLAG_BIT(SHARED) | FLAG_BIT(LABEL) |
-      FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | FLAG_BIT(MAX_HOLD) | FLAG_BIT(CALL) | HOLD_FLAGS,
+      FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | FLAG_BIT(MAX_HOLD) | FLAG_BIT(MIN_HOLD) |
+      FLAG_BIT(CALL) | HOLD_FLAGS,
       0, OPTIONS_WORDS_MAX, true, command_lock },
     { TOPIC_COORDINATION, "elect", "PATH -- COMMAND ...",
       "run a command as the leader of an election", ELECT_HELP, FLAG_BIT(WAIT) |
@@ -313,7 +314,7 @@ static const struct command commands[] = {
       CERT_ISSUE_HELP, 0, 1, OPTIONS_WORDS_MAX, false, command_cert_issue },
     { TOPIC_SECURITY, "cert trust", "CA FILE ...",
       "add or replace the trusted CAs in PEM files or access files", CERT_TRUST_HELP,
-      FLAG_BIT(CA_ONLY), 2, OPTIONS_WORDS_MAX, false, command_cert_trust },
+      FLAG_BIT(ONLY_GIVEN), 2, OPTIONS_WORDS_MAX, false, command_cert_trust },
     { TOPIC_SECURITY, "cert show", "[FILE ...]",
       "list the certificates in files or on the servers", CERT_SHOW_HELP, 0,
       0, OPTIONS_WORDS_MAX, false, command_cert_show },
@@ -330,11 +331,11 @@ static const struct command commands[] = {
       "`tidelock session end` with --user NAME or --key N.", FLAG_BIT(KEY),
       1, 1, false, command_user_remove },
     { TOPIC_SECURITY, "user allow", "NAME RIGHTS [RECIPES] PATH",
-      "grant a user permissions on a subtree", RULE_HELP, FLAG_BIT(NODE_ONLY) |
+      "grant a user permissions on a subtree", RULE_HELP, FLAG_BIT(ONLY_GIVEN) |
       FLAG_BIT(REMOVE), 3, 4, false, command_user_allow },
     { TOPIC_SECURITY, "user deny", "NAME RIGHTS PATH",
       "deny a user permissions on a subtree, overriding allow rules",
-      RULE_HELP, FLAG_BIT(NODE_ONLY) |
+      RULE_HELP, FLAG_BIT(ONLY_GIVEN) |
       FLAG_BIT(REMOVE), 3, 3, false, command_user_deny },
     { TOPIC_SECURITY, "user like", "NAME ROLE", "let a user inherit the rules of another user",
       USER_LIKE_HELP, FLAG_BIT(REMOVE), 2, 2, false, command_user_like },

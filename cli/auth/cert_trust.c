@@ -16,7 +16,7 @@ static int prepare(const struct options *o, struct tls_text cas, const char *pat
     int status = text_file_read(o, path, &old);
 
     if (status == CLI_OK && !tls_cert_trust((struct tls_text){ path, buf_bytes(&old) }, cas,
-                                            options_given(o, FLAG_CA_ONLY), change, why)) {
+                                            options_given(o, FLAG_ONLY_GIVEN), change, why)) {
         report_note(o->command, "%s", why);
         status = CLI_FAILED;
     }

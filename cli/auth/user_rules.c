@@ -237,7 +237,7 @@ static int change_rule(const struct options *o, const char *kind)
         buf_put_u8(&c.rule, ' ');
         rule_put_pattern(&c.rule, bytes_str(o->words[o->words_count - 1]));
     }
-    if (options_given(o, FLAG_NODE_ONLY)) buf_put_text(&c.rule, " only");
+    if (options_given(o, FLAG_ONLY_GIVEN)) buf_put_text(&c.rule, " only");
     const int status = change(o, &c);
 
     buf_fini(&c.rule);

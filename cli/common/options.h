@@ -50,6 +50,8 @@
       "if the grant is lost, wait this long before freeing it (default 5s)")                \
     X(MAX_HOLD, "max-hold", "DURATION", NUMBER, 100, 2500000000,                            \
       "stop the command after this time (default: no limit, but 5m for a queue's item)")    \
+    X(MIN_HOLD, "min-hold", "DURATION", NUMBER, 0, 2592000000,                              \
+      "keep the lock taken for this long, even if the command ends earlier")                \
     X(LABEL, "label", "TEXT", TEXT, 0, 0, "a text that `tidelock locks` shows for this holder") \
     X(SESSION_TIMEOUT, "session-timeout", "DURATION", NUMBER, 1000, 600000,                 \
       "session timeout (default 10s)")                                                      \
@@ -220,10 +222,8 @@
       "identify the user by a client certificate issued to NAME (a URI or DNS name)")       \
     X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0,                                                \
       "where to write the access file (default NAME.access)")                               \
-    X(NODE_ONLY, "only", NULL, SWITCH, 0, 0,                                                \
-      "apply the rule to the node only, not to its descendants")                            \
-    X(CA_ONLY, "only", NULL, SWITCH, 0, 0,                                                  \
-      "trust only the given CAs, and remove all others")                                    \
+    X(ONLY_GIVEN, "only", NULL, SWITCH, 0, 0,                                                \
+      "only the given node without its descendants, or only the given CAs")                 \
     X(REMOVE, "remove", NULL, SWITCH, 0, 0, "remove the rule")                              \
     X(SESSION_USER, "user", "NAME", TEXT, 0, 0, "select all sessions of this user")                \
     X(SESSION_KEY, "key", "N", NUMBER, 3, INT64_MAX,                                        \

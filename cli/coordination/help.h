@@ -76,8 +76,9 @@
 
 #define QUEUE_WORK_HELP                                                                     \
     "Claims the items of the queue at PATH, and runs the command for each, with the item\n" \
-    "on its standard input. Exit status 0 finishes the item. Any other status delivers it\n" \
-    "again after --retry-delay. The worker keeps running through outages.\n"                \
+    "on its standard input. Exit status 0 finishes the item. Any other status, or a run\n" \
+    "longer than --max-hold, delivers it again after --retry-delay. Status 65 makes it a\n" \
+    "dead letter at once. The worker keeps running through outages.\n"                      \
     "\n"                                                                                    \
     "Writes that the command makes with tidelock fail once its claim is lost, and the\n"    \
     "command is then stopped. It gets these environment variables:\n"                       \

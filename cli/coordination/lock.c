@@ -49,13 +49,14 @@ static void pack_max_hold(struct buf *params, const struct options *o)
 static void pack_acquire(struct buf *params, const struct options *o)
 {
     pack_map(params, 3u + options_given(o, FLAG_HOLDERS) + options_given(o, FLAG_MAX_HOLD) +
-                         options_given(o, FLAG_LABEL));
+                         options_given(o, FLAG_MIN_HOLD) + options_given(o, FLAG_LABEL));
     pack_paths(params, o);
     if (options_given(o, FLAG_LABEL)) {
         pack_cstr(params, "label");
         pack_cstr(params, o->text[FLAG_LABEL]);
     }
     pack_max_hold(params, o);
+    pack_number(params, "min_hold", o, FLAG_MIN_HOLD);
     pack_cstr(params, "try");
     pack_bool(params, options_number(o, FLAG_WAIT, 1) == 0);
     pack_number(params, "limit", o, FLAG_HOLDERS);
@@ -87,25 +88,27 @@ static const struct hold_kind ANY_LOCK = {
 
 /* --- a declared grant --- */
 
-/* With --wait 0 or --max-hold, `try` or `max_hold` replaces a member of that name. */
+/* --wait 0, --max-hold and --min-hold replace the members `try`, `max_hold` and `min_hold`. */
 static void pack_members(struct buf *params, msgpack_object_map map, const struct options *o)
 {
     const bool try_only = options_number(o, FLAG_WAIT, 1) == 0;
-    const bool is_limited = options_given(o, FLAG_MAX_HOLD);
+    const bool is_limited = options_given(o, FLAG_MAX_HOLD), is_kept = options_given(o, FLAG_MIN_HOLD);
     struct buf members = { 0 };
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < map.size; i++) {
         if (try_only && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("try"))) continue;
         if (is_limited && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("max_hold"))) continue;
+        if (is_kept && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("min_hold"))) continue;
         pack_object(&members, &map.ptr[i].key);
         pack_object(&members, &map.ptr[i].val);
         count++;
     }
-    pack_map(params, count + try_only + is_limited);
+    pack_map(params, count + try_only + is_limited + is_kept);
     pack_max_hold(params, o);
     buf_put_bytes_raw(params, buf_bytes(&members));
     buf_fini(&members);
+    pack_number(params, "min_hold", o, FLAG_MIN_HOLD);
     if (!try_only) return;
     pack_cstr(params, "try");
     pack_bool(params, true);

@@ -1,4 +1,4 @@
-"""lock_limits.py -- `tidelock lock` with several paths and with --max-hold."""
+"""lock_limits.py -- `tidelock lock` with several paths, --max-hold and --min-hold."""
 import os
 import signal
 import subprocess
@@ -68,6 +68,17 @@ def a_frozen_holders_command_is_dead_before_the_next_grant() -> None:
         process.send_signal(signal.SIGCONT)
     assert "held for the time allowed by --max-hold" in process.communicate(timeout=30)[1]
     same(process.returncode, 1, "the exit status")
+
+
+@rule
+def a_lock_with_min_hold_runs_one_of_several_short_commands() -> None:
+    for path, words in (("/tick/a", ["/tick/a"]), ("/tick/b", ["/tick/b", "--limit", "1"]),
+                        ("/tick/c", ["--call", "lock.acquire", '{"path": "/tick/c"}'])):
+        statuses = [lock(*words, "--wait", "0", "--min-hold", "1h", "--", "true").wait(30)
+                    for _ in range(2)]
+        same(statuses, [0, 5], "the exit statuses at " + path)
+    other.write("delete", "/tick/a/holder")
+    same(lock("/tick/a", "--wait", "0", "--", "true").wait(30), 0, "the status after a deletion")
 
 
 run(cluster.log_tails)
