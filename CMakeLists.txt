@@ -261,8 +261,9 @@ enable_testing()
 add_subdirectory(tests)
 add_subdirectory(examples)
 
-# Everything but the unit tests, so that tests/run.sh builds only those that it runs.
+# Everything that a script may run, so that tests/run.sh builds only the unit tests that it needs.
 add_custom_target(test-programs)
+add_dependencies(test-programs t_state_scrub) # damages a state for cluster/storage/scrub.py
 foreach(directory . tests tests/fuzz examples)
   get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
   list(FILTER targets EXCLUDE REGEX "^(t_|test-programs$)")

@@ -21,6 +21,8 @@ begin(1200)
 NEW_BUILD, OLD_BUILD = Path(NEW).resolve().parent, Path(released()).resolve().parent
 OLD_SOURCE = OLD_BUILD.parent / "source"
 LANGUAGES = ("c", "lua", "python", "javascript", "go", "java")
+# This released rule imitates a 0.4.0 server, which today's libraries do not support.
+WITHOUT_OLDER_SERVERS = "\nfrom context import RULES\nRULES.remove(a_server_may_ignore_packed_stat)\n"
 
 
 def check(*words: object, **variables: str) -> str:
@@ -49,6 +51,8 @@ def checkout(source: Path, libraries: Path) -> Path:
     top = Path(make_folder())
     build = top / "build"
     shutil.copytree(OLD_SOURCE / "tests", top / "tests", symlinks=True)
+    with open(top / "tests/clients/rules/basics.py", "a", encoding="utf-8") as file:
+        file.write(WITHOUT_OLDER_SERVERS)
     shutil.copytree(source / "clients", top / "clients", symlinks=True)
     shutil.copy(source / "package.json", top)
     (build / "bin").mkdir(parents=True)
