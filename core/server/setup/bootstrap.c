@@ -64,21 +64,29 @@ void bootstrap_start(void)
     free(text);
 }
 
-/* No other machine can reach such a server, and no other server can join it. */
-static bool is_local_only(const struct config *c)
+/* The test suite sets the variable, because it creates thousands of clusters. */
+static bool is_throwaway(const struct config *c)
 {
-    return c->id != 0 && config_is_alone(c) && !address_is_exposed(&c->client) &&
-           !address_is_exposed(&c->zookeeper);
+    return config_is_for_development(c) || getenv("TIDELOCK_TEST_INIT") != NULL;
 }
 
-/* The test suite sets the variable, because it creates thousands of clusters. */
+static bool is_local_only(const struct config *c)
+{
+    if (c->id == 0 || config_has_peers(c) || c->found_or_join) return false;
+    if (address_is_exposed(&c->client) || address_is_exposed(&c->zookeeper)) return false;
+    return config_is_alone(c) ||
+           (!address_is_exposed(config_peer_listen(c)) && !address_is_exposed(&c->members[c->id - 1]));
+}
+
 bool bootstrap_is_permitted(const struct config *c)
 {
-    const bool is_for_tests = config_is_for_development(c) || is_local_only(c) ||
-                              getenv("TIDELOCK_TEST_INIT") != NULL;
-
-    return (is_for_tests || marker_exists(c->data, HOST_MAY_CREATE)) &&
+    return (is_throwaway(c) || is_local_only(c) || marker_exists(c->data, HOST_MAY_CREATE)) &&
            !member_file_forbids_bootstrap(c);
+}
+
+bool bootstrap_forbids_members(const struct config *c)
+{
+    return is_local_only(c) && !is_throwaway(c);
 }
 
 const char *bootstrap_advice(const struct config *c)

@@ -3,7 +3,8 @@
  *
  * An empty directory looks the same at a first start and after a loss. A server therefore creates a
  * cluster only with the file HOST_MAY_CREATE, which `tidelock init` or `tidelock deploy install` gives
- * it, and which it deletes when it has a cluster. Servers for tests need no such file.
+ * it, and which it deletes when it has a cluster. A single server on loopback is for tests,
+ * and needs no such file, unless it has `bootstrap = auto`.
  *
  * With `bootstrap = auto`, the server starts as an initial member, and a cluster is created once all
  * members report that they are new (core/server/README.md). If this server has lost its data directory,
@@ -19,6 +20,8 @@
 #include "core/server/setup/identity.h"
 
 bool bootstrap_is_permitted(const struct config *c);
+/* A server that needs no permission stays alone. If it were emptied, it would serve beside its cluster. */
+bool bootstrap_forbids_members(const struct config *c);
 /* What the operator can do for a server without that permission. */
 const char *bootstrap_advice(const struct config *c);
 /* Gives the permission. Returns 0, or an error code and one line in `why`. */

@@ -80,17 +80,17 @@ def a_member_file_rejects_a_second_init() -> None:
 
 
 @rule
-def only_a_server_that_nothing_else_can_reach_needs_no_init() -> None:
-    host, = Hosts(1, 1)
-    with open(host.config, "w") as file:
-        file.write("id = 1\ndata = %s\nclient = %s\nadmin = off\n" % (host.data, host.client))
+def a_single_server_on_loopback_needs_no_init_and_therefore_stays_alone() -> None:
+    host, other = hosts = Hosts(2, 1, bootstrap="new")
     host.start()
     wait_reads(host.client)
-    empty(host)
-    host.start("--peer", host.peer)
-    host.wait_log(WAITS)
-    host.tidelock("init")
-    host.tidelock("create", "/served")
+    other.start()
+    other.wait_failure("restart it with `bootstrap = auto`")
+    assert "bootstrap = auto" in host.tidelock("member", "add", other.peer, status=None)
+    host.stop()
+    host.start("--bootstrap", "auto")
+    other.start()
+    wait_voters(*hosts)
 
 
 run(print_logs)

@@ -2,6 +2,7 @@
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/net/address.h"
+#include "core/server/setup/bootstrap.h"
 
 static int refuse(struct rpc_values *v, const char *text)
 {
@@ -19,8 +20,12 @@ static bool is_address(struct bytes text)
     return address_parse(copy, &address) == 0 && address.port != 0;
 }
 
-static int check_addresses(struct rpc_values *v, const struct member_ask *m)
+static int check_newcomer(struct rpc_values *v, const struct job *j, const struct member_ask *m)
 {
+    if (bootstrap_forbids_members(j->conn->service->config)) {
+        return refuse(v, "this is a single server for tests, which would create a second cluster if it "
+                         "lost its data. To add members, restart it with `bootstrap = auto`");
+    }
     if (!is_address(m->peer))
         return refuse(v, "`peer` must be an address of the form host:port or [v6]:port");
     if (m->client.len > 0 && !is_address(m->client))
@@ -44,7 +49,7 @@ static int read_number(struct rpc_values *v, const struct rpc_value *number,
     return 0;
 }
 
-static int read_add(struct rpc_values *v, struct member_ask *m)
+static int read_add(struct rpc_values *v, const struct job *j, struct member_ask *m)
 {
     const struct rpc_value *id = &v->MEMBER_ADD.id;
 
@@ -56,7 +61,7 @@ static int read_add(struct rpc_values *v, struct member_ask *m)
                               .peer = v->MEMBER_ADD.peer.bytes,
                               .client = v->MEMBER_ADD.client.bytes };
     int code = read_number(v, &v->MEMBER_ADD.number, m);
-    return code != 0 ? code : check_addresses(v, m);
+    return code != 0 ? code : check_newcomer(v, j, m);
 }
 
 /* True if the joining server does not support the cluster's format level. Such a server is
@@ -86,7 +91,7 @@ static int read_join(struct rpc_values *v, const struct job *j, struct member_as
                               .peer = v->MEMBER_JOIN.peer.bytes,
                               .client = v->MEMBER_JOIN.client.bytes };
     int code = read_number(v, &v->MEMBER_JOIN.number, m);
-    if (code == 0) code = check_addresses(v, m);
+    if (code == 0) code = check_newcomer(v, j, m);
     if (code == 0 && peers_note_joiner(driver_peers(j->conn->service->driver), m->peer))
         return requests_refuse(v, ERR_NO_QUORUM,
                                "the restored server waits for the former members");
@@ -124,7 +129,7 @@ static int read_remove(struct rpc_values *v, struct member_ask *m)
 
 static int read_ask(struct rpc_values *v, const struct job *j, struct member_ask *m)
 {
-    if (j->method == METHOD_MEMBER_ADD) return read_add(v, m);
+    if (j->method == METHOD_MEMBER_ADD) return read_add(v, j, m);
     if (j->method == METHOD_MEMBER_JOIN) return read_join(v, j, m);
     if (j->method == METHOD_MEMBER_DEMOTE) return read_demote(v, m);
     if (j->method == METHOD_MEMBER_REMOVE) return read_remove(v, m);
