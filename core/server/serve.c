@@ -18,6 +18,7 @@
 #include "core/server/clients/zookeeper/protocol.h"
 #include "core/server/closed_cluster.h"
 #include "core/server/crash_report.h"
+#include "core/server/setup/bootstrap.h"
 #include "core/server/setup/datadir.h"
 #include "core/server/setup/exposed.h"
 #include "core/server/setup/markers.h"
@@ -363,6 +364,7 @@ static int run(struct serving *s, char *why)
 {
     handles_start(s);
     service_init(&s->service, &s->loop, s->config);
+    s->service.stays_alone = bootstrap_forbids_members(s->config);
     admin_init(&s->admin, &s->loop, s->config, &s->service);
     const int code = parts_open(s, why);
     if (code == 0) {

@@ -329,6 +329,7 @@ struct service {
     uv_loop_t *loop;
     const struct config *config; /* borrowed */
     struct driver *driver;       /* borrowed */
+    bool stays_alone;            /* see bootstrap_forbids_members() */
     struct keyring *keyring; /* borrowed, and set before clients connect; NULL: no TLS */
     struct entrance entrances[ENTRANCES_MAX];
     struct protocol_listener protocol_listeners[ENTRANCES_MAX];

@@ -2,7 +2,6 @@
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/net/address.h"
-#include "core/server/setup/bootstrap.h"
 
 static int refuse(struct rpc_values *v, const char *text)
 {
@@ -22,7 +21,7 @@ static bool is_address(struct bytes text)
 
 static int check_newcomer(struct rpc_values *v, const struct job *j, const struct member_ask *m)
 {
-    if (bootstrap_forbids_members(j->conn->service->config)) {
+    if (j->conn->service->stays_alone) {
         return refuse(v, "this is a single server for tests, which would create a second cluster if it "
                          "lost its data. To add members, restart it with `bootstrap = auto`");
     }
