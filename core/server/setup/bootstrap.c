@@ -74,13 +74,14 @@ static bool is_local_only(const struct config *c)
 {
     if (c->id == 0 || config_has_peers(c) || c->found_or_join) return false;
     if (address_is_exposed(&c->client) || address_is_exposed(&c->zookeeper)) return false;
-    return config_is_alone(c) ||
-           (!address_is_exposed(config_peer_listen(c)) && !address_is_exposed(&c->members[c->id - 1]));
+    return config_is_alone(c) || (!address_is_exposed(config_peer_listen(c)) &&
+                                  !address_is_exposed(&c->members[c->id - 1]));
 }
 
 bool bootstrap_is_permitted(const struct config *c)
 {
-    return (is_throwaway(c) || is_local_only(c) || marker_exists(c->data, HOST_MAY_CREATE)) &&
+    return (is_throwaway(c) || is_local_only(c) ||
+            marker_exists(c->data, HOST_MAY_CREATE)) &&
            !member_file_forbids_bootstrap(c);
 }
 

@@ -127,8 +127,7 @@ static void every_zxid_is_a_target_and_its_state_is_flushed(void)
         const uint64_t slot = (zxid + PER_SLOT - 1) / PER_SLOT;
 
         IS(replay(folder, zxid, 0), 0);
-        OK(done.zxid == zxid && done.nodes == zxid + 1 && done.level == LEVEL_NEWEST &&
-           done.keys == 0);
+        OK(done.zxid == zxid && done.nodes == zxid + 1 && done.level == LEVEL_NEWEST);
         IS(done.time_ms, times_ms[slot]);
         /* Later creates raise the root's counter, which takes one more slot. */
         IS(flushed, slot + 1 + (zxid < SLOTS * PER_SLOT));

@@ -19,11 +19,14 @@ static bool is_address(struct bytes text)
     return address_parse(copy, &address) == 0 && address.port != 0;
 }
 
-static int check_newcomer(struct rpc_values *v, const struct job *j, const struct member_ask *m)
+static int check_newcomer(struct rpc_values *v, const struct job *j,
+                          const struct member_ask *m)
 {
     if (j->conn->service->stays_alone) {
-        return refuse(v, "this is a single server for tests, which would create a second cluster if it "
-                         "lost its data. To add members, restart it with `bootstrap = auto`");
+        return refuse(
+            v,
+            "this is a single server for tests, which would create a second cluster if it "
+            "lost its data. To add members, restart it with `bootstrap = auto`");
     }
     if (!is_address(m->peer))
         return refuse(v, "`peer` must be an address of the form host:port or [v6]:port");
