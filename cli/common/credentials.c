@@ -127,9 +127,10 @@ static bool is_listening(const char *path)
     return listens;
 }
 
-static bool diagnoses_cluster(const char *command)
+static bool surveys_cluster(const char *command)
 {
-    static const char *const names[] = { "status", "doctor", "restart", "member list" };
+    static const char *const names[] = { "status", "doctor", "restart", "member list",
+                                         "init" };
 
     for (size_t i = 0; command != NULL && i < sizeof names / sizeof names[0]; i++) {
         if (strcmp(command, names[i]) == 0) return true;
@@ -144,7 +145,7 @@ bool credentials_use_configured_servers(void)
     return uses_configured_servers;
 }
 
-/* Takes the server addresses from the local server's configuration. Only diagnostic commands do
+/* Takes the server addresses from the local server's configuration. Only surveys of the cluster do
  * this. Other commands keep the default address, where a development cluster may be running. */
 static void take_configured_servers(struct options *o)
 {
@@ -168,7 +169,7 @@ static void take_socket(struct options *o, bool wants_servers)
     if (geteuid() != 0 || (!wants_servers && strstr(o->servers, "unix:") == NULL)) return;
     (void) find_value("data", data, sizeof data);
     snprintf(servers, sizeof servers, "unix:%s/" ADMIN_SOCKET, data);
-    if (wants_servers && diagnoses_cluster(o->command) &&
+    if (wants_servers && surveys_cluster(o->command) &&
         !is_listening(servers + strlen("unix:"))) {
         take_configured_servers(o);
         return;

@@ -4,6 +4,7 @@ Method: three machines (tests/lib/machines.py) follow the steps in docs/operatio
 running cluster, one server at a time. An anonymous client works until it gets an access file, and
 then a client with that file works until the end; each exits at its first error.
 """
+import concurrent.futures
 import os
 import re
 import shutil
@@ -105,9 +106,12 @@ def check_suggested_rules() -> None:
 
 @rule
 def status_and_doctor_report_an_open_server_that_others_can_reach() -> None:
-    for server in servers:
-        server.do("systemctl restart tidelockd")
-    servers[0].do("tidelock init")
+    with concurrent.futures.ThreadPoolExecutor() as pool:  # `init` waits for the servers
+        init = pool.submit(servers[0].do, "tidelock init")
+        for server in reversed(servers):
+            server.do("systemctl restart tidelockd")
+        init.result()
+    wait_for(lambda: servers[0].run("tidelock get /").returncode == 0, "the first server serves")
     for command, status in (("status", 0), ("doctor", 1)):
         done = servers[0].run("tidelock %s 2>&1" % command)
         same(done.returncode, status, command)
