@@ -138,8 +138,9 @@ static void put_queues(struct metrics_out *o, const struct admin *a)
         char hidden[32];
 
         snprintf(hidden, sizeof hidden, HIDDEN_NAME, i + 1);
-        if (row->is_known)
-            put_queue(o, row, viewer_sees_path(o->viewer, path) ? path : bytes_str(hidden));
+        const bool is_shown = bytes_equal(viewer_path(o->viewer, path, SIZE_MAX), path);
+
+        if (row->is_known) put_queue(o, row, is_shown ? path : bytes_str(hidden));
     }
 }
 

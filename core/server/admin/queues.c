@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "core/base/errors.h"
+#include "core/base/os_time.h"
 #include "core/kv/pause.h"
 #include "core/machine/query.h"
 #include "core/machine/recipe_viewer.h"
@@ -10,7 +12,7 @@
 #include "core/server/admin/api_list.h"
 #include "core/tree/path.h"
 
-enum { SEARCH_DIRECTORIES_MAX = 2000, SEARCH_DISK_US_MAX = 5000 };
+enum { SEARCH_DIRECTORIES_MAX = 2000, SEARCH_DISK_US_MAX = 5000, COUNT_CPU_US_MAX = 15000 };
 
 /* --- the search --- */
 
@@ -142,7 +144,7 @@ static bool count_items(struct queue_row *row, struct driver *driver)
     const bool has_run = queries_run(driver_queries(driver), &query, &result);
 
     buf_fini(&args);
-    if (!has_run) return true;
+    if (!has_run || (result.code != 0 && result.code != ERR_REFUSED)) return true;
     msgpack_unpacked_init(&status);
     const bool is_queue =
         result.code == 0 && result.value.len > 0 &&
@@ -157,10 +159,15 @@ static bool count_items(struct queue_row *row, struct driver *driver)
 void queues_refresh(struct queues *all, struct driver *driver)
 {
     search(all, driver_view(driver));
-    for (size_t i = all->count; i-- > 0;) {
-        if (count_items(&all->rows[i], driver)) continue;
-        buf_fini(&all->rows[i].path);
-        all->rows[i] = all->rows[--all->count];
+    const uint64_t until_us = os_us(CLOCK_THREAD_CPUTIME_ID) + COUNT_CPU_US_MAX;
+
+    for (size_t left = all->count; left > 0 && os_us(CLOCK_THREAD_CPUTIME_ID) < until_us;
+         left--) {
+        /* Downwards, so that the row which fills a gap has had its turn. */
+        all->turn = (all->turn == 0 ? all->count : all->turn) - 1;
+        if (count_items(&all->rows[all->turn], driver)) continue;
+        buf_fini(&all->rows[all->turn].path);
+        all->rows[all->turn] = all->rows[--all->count];
     }
 }
 

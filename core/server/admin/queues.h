@@ -1,7 +1,7 @@
 /* queues.h -- the queues that the metrics and the admin page show, with the results of queue.status.
  *
  * A queue is registered nowhere, and may have no workers. So each refresh searches a bounded part
- * of the tree's directories for queues, and continues where the last one ended. */
+ * of the tree's directories for queues, counts for a bounded time, and continues where the last one ended. */
 #ifndef CORE_SERVER_ADMIN_QUEUES_H
 #define CORE_SERVER_ADMIN_QUEUES_H
 
@@ -19,6 +19,7 @@ struct queue_row {
 struct queues {
     struct queue_row rows[QUEUES_MAX];
     size_t count;
+    size_t turn;      /* the row that was counted last */
     struct buf key;   /* after which the search continues */
     bool is_searched; /* the whole tree, at least once */
 };

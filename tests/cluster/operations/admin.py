@@ -134,6 +134,24 @@ def names_of_users_stay_within_their_label() -> None:
 
 
 @rule
+def expensive_queues_are_counted_over_several_scrapes() -> None:
+    node, count = leader(), 8
+    session = Session([clients[node]], 60000)
+    for number in range(count):
+        path = "/dear/%d" % number
+        session.write("call", "queue.add", {"path": path, "value": ""})
+        session.write("multi", [["create", "%s/items/%03d-0000000099" % (path, priority), b""]
+                                for priority in range(1000)])
+
+    def shown() -> int:
+        text = SECURITY.metrics("127.0.0.1:%d" % admins[node])
+        return len(re.findall(r'path="/dear/\d+",state="ready"} 1001\n', text))
+
+    assert shown() < count
+    wait_for(lambda: shown() == count, "every queue has its row")
+
+
+@rule
 def no_guest_costs_another_one_anything() -> None:
     node = leader()
     port = admins[node]
