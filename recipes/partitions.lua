@@ -178,7 +178,7 @@ function partitions.join(tx, args)
   end
   if not count then tx:reserve(args.path, "workers/") end
   if not tx:exists(assignment) then tx:create(assignment, nil, { attached = true }) end
-  return tx:grant(worker_of(args.path, tx.zxid), tostring(args.count), { delay = 0 })
+  return tx:grant(worker_of(args.path, tx.zxid), tostring(args.count), { delay = 0, min_hold = 0 })
 end
 
 partitions.about.assigned = {

@@ -334,8 +334,8 @@ static void check_min_hold(lua_State *L, const struct tx_run *run, int result)
         record.until_ms > 0)
         return;
     fault_raise(L, ERR_BAD_OPTION,
-                "this function does not support `min_hold`, because its grant is not from "
-                "tx:grant");
+                "this function does not support `min_hold`: its grant is not from "
+                "tx:grant, or has a value of its own");
 }
 
 static void note_holder(lua_State *L, struct buf *nodes)

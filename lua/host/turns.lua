@@ -18,6 +18,18 @@ local PAGE <const> = 10000
 
 -- --- claims ---
 
+-- Other calls see a claim as JSON, where the key 5 of a map becomes "5". The rule would miss their conflicts.
+---@param value table
+---@param copy table
+local function check_keys(value, copy)
+  for key, member in pairs(value) do
+    if member ~= null and copy[key] == nil then
+      error("tx:take_turn: a map in the arguments needs string keys: use a list, or tostring", 0)
+    end
+    if type(member) == "table" and type(copy[key]) == "table" then check_keys(member, copy[key]) end
+  end
+end
+
 ---@param rule Rule
 ---@param args table
 ---@return Claim
@@ -29,6 +41,7 @@ local function claim_of(rule, args)
   for name, value in pairs(args) do
     if not NOT_CLAIMED[name] and value ~= null then claim[name] = value end
   end
+  check_keys(claim, json.decode(json.encode(claim)))
   return claim
 end
 

@@ -195,6 +195,7 @@ test("`min_hold` is refused if it is invalid, or cannot be kept", function(t)
   local ann <const> = t:session()
   t:refused(ann:start("lock.acquire", { path = "/l", min_hold = "1s" }), "`min_hold` must be")
   t:refused(ann:start("registry.join", { path = "/r", id = "a", min_hold = 1000 }), "does not support `min_hold`")
+  t:refused(ann:start("partitions.join", { path = "/p", count = 4, min_hold = 1000 }), "does not support `min_hold`")
 end)
 
 -- --- rules ---
@@ -223,6 +224,14 @@ test("`any_of` takes the first free name of a list", function(t)
   local ann <const> = t:session()
   t:equal({ ann:call("r.f", L).path, ann:call("r.f", L).path }, { "/l/holders/b", "/l/holders/a" })
   t:ok(ann:start("r.f", L):waits())
+end)
+
+test("a claim that other calls would see with other keys is refused", function(t)
+  local source <const> = with_rule "conflicts = function(a, b) return b.rank[next(a.rank)] end"
+  t:put("r", (source:gsub("integer%?", "any")))
+  t:refused(t:session():start("r.f", { path = "/l", rank = { [5] = true } }), "script_failed: tx:take_turn: a")
+  t:session():call("r.f", { path = "/l", rank = { ["5"] = true } })
+  t:ok(t:session():start("r.f", { path = "/l", rank = { ["5"] = true } }):waits())
 end)
 
 test("arguments for which the rule raises fail their own call only", function(t)
