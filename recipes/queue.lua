@@ -17,7 +17,7 @@
 --           <path>/.meta/names/<item>    its ID. The item gets a new name each time it is queued
 --           <path>/.meta/delayed         null data; "" makes the next taker skip the moves of due items
 --           <path>/.meta/delayed/<time>-0000000042  an item that is not due before <time>
---           <path>/.meta/delayed/<time>+<id>  the FOLLOWER of a claimed item: the value of its
+--           <path>/.meta/delayed/<time>+<id>  the FOLLOWER of an item: the value of its
 --                                        next run. At <time> it is postponed, or queued if no
 --                                        record names it: 0.5.0 drops that field of a record
 --           <path>/.meta/dead/<id>       a dead letter: an item that has used up its attempts
@@ -214,6 +214,11 @@ local function start_follower(tx, path, record)
   return true
 end
 
+-- Only a follower that is due replaces a run that has not succeeded.
+local function is_superseded(tx, path, record)
+  return follower_of(tx, path, record) and record.due <= tx:now()
+end
+
 local function finish(tx, path, record)
   forget(tx, path, record)
   start_follower(tx, path, record)
@@ -231,9 +236,10 @@ end
 -- U6. `how` has the arguments of queue.retry. Returns the delay, or nil for a dead letter.
 local function fail_attempt(tx, path, record, how)
   local value <const> = lift(tx, path, record)
-  if start_follower(tx, path, record) then return 0 end
+  if is_superseded(tx, path, record) then return start_follower(tx, path, record) and 0 end
   record.error, record.alone = how.error and how.error:sub(1, ERROR_BYTES_MAX), nil
   if how.give_up or is_exhausted(record) then
+    if start_follower(tx, path, record) then record.id, record.next = new_record(tx, path).id, nil end
     record.node = "/.meta/dead/" .. record.id
     put(tx, path .. record.node, value)
     save(tx, path, record)
@@ -402,10 +408,11 @@ end
 
 local function add_again(tx, args, record)
   local path <const> = args.path
-  record.max = args.max_attempts
+  local follower <const> = follower_of(tx, path, record)
+  if follower then tx:delete(follower) end
+  record.max, record.next = args.max_attempts, nil
   if record.node:find("^/claimed/") then
-    local follower <const> = follower_of(tx, path, record)
-    if follower then tx:delete(follower) elseif args.max then check_room(tx, args) end
+    if args.max and not follower then check_room(tx, args) end
     record.priority, record.due = args.priority or PRIORITY, tx:now() + (args.delay or 0)
     put_follower(tx, path, record, args.value)
   elseif record.attempts == 0 then
@@ -653,7 +660,7 @@ end
 local function put_back(tx, path, item, record)
   local value <const>, node <const> = tx:get(item), "/items/" .. name_of(item)
   tx:delete(item)
-  if record and follower_of(tx, path, record) then return finish(tx, path, record) end
+  if record and is_superseded(tx, path, record) then return finish(tx, path, record) end
   tx:create(path .. node, value, PARENTS)
   if not record then return end
   record.attempts, record.node, record.alone = record.attempts - 1, node, nil

@@ -474,6 +474,35 @@ for name, finish in pairs {
   end)
 end
 
+test("a run that has scheduled the next one is still retried, and can become a dead letter", function(t)
+  local ann <const> = t:session()
+  add(t, "now", { id = "job" })
+  local running = claim(ann)
+  add(t, "later", { id = "job", again = true, delay = 3600000 })
+  running.unused = true
+  ann:call("queue.give_back", running)
+  retry(ann, claim(ann))
+  running = claim(ann)
+  t:equal({ running.value, running.attempts }, { "now", 2 })
+  running.give_up = true
+  t:ok(ann:call("queue.retry", running).dead)
+  t:equal({ t:call("queue.dead", { path = "/q" }).items[1].value, claim(ann) }, { "now" })
+  t:advance(3600000)
+  running = claim(ann)
+  t:equal({ running.id, running.value, running.attempts }, { "job", "later", 1 })
+end)
+
+test("a new value replaces a failed run together with its scheduled follower", function(t)
+  local ann <const> = t:session()
+  add(t, "1", { id = "job" })
+  local running <const> = claim(ann)
+  add(t, "2", { id = "job", again = true, delay = 3600000 })
+  retry(ann, running)
+  add(t, "3", { id = "job", again = true })
+  t:equal(t:call("queue.take", { path = "/q" }).value, "3")
+  assert_empty(t)
+end)
+
 test("a new value revives a dead letter", function(t)
   local ann <const> = t:session()
   add(t, "1", { id = "job", max_attempts = 1 })
