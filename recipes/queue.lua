@@ -31,7 +31,7 @@
 --               backoff. After max_attempts attempts it is a dead letter instead.
 --           U7  A delayed item is not delivered before its time.
 --           U8  A lost claim counts toward max_attempts only if its session held no other item
---               of the queue meanwhile. So that a crash can be blamed, an item that was lost
+--               of any queue meanwhile. So that a crash can be blamed, an item that was lost
 --               twice is a SUSPECT: for a limited time, its session gets no other item.
 -- Liveness  The first taker waits for items and for claims that end, each other one for the
 --           place before its own: an item wakes one taker, however many wait. When there are
@@ -47,6 +47,7 @@ queue.about = { _declarations = 1, _doc = "A priority queue with redelivery, del
 local PRIORITY <const>, PRIORITY_MAX <const> = 500, 999
 local VALUE_BYTES_MAX <const> = 1000000 -- so that an answer with a value fits a message
 local LOOKS_MAX <const> = 1000 -- claimed items that one call looks at
+local OWNED_LOOKS_MAX <const> = 50 -- other ephemeral nodes of a worker that one claim looks at
 local LOOK_AGAIN_MS <const> = 10
 local FUEL_KEPT <const> = 400000 -- for the rest of a call, after its searches and moves
 local PATH_BYTES_MAX <const> = 1024
@@ -133,7 +134,7 @@ local function record_of(tx, path, name)
 end
 
 -- max, limit   the item's max_attempts, and that of its last worker
--- alone        the session of its claim has held no other item of the queue
+-- alone        the session of its claim has held no other item
 -- excused      the attempts that do not count (U8)
 -- losses       the claims that were lost in a row
 -- since        when a suspect first waited for an idle session
@@ -480,10 +481,22 @@ local function isolation_left(tx, record, since)
   return (since or tx:now()) + doubled(ISOLATION_MS, record.losses - SUSPECT_LOSSES) - tx:now()
 end
 
+-- A claim of the caller's session. The places of its waiting calls are passed a queue at a time.
+local function other_claim(tx, path)
+  local node = tx:owned()
+  for _ = 1, OWNED_LOOKS_MAX do
+    if not node or node:find("./claims/%d%d%d%-%d+$") then return node end
+    local line <const> = node:match("^(.+/calls/)[%w.%-]+$") or node:match("^(.+/queue/)%d+$")
+    node = tx:owned(nil, line and line .. "~" or node)
+  end
+  return tx:owned(path .. "/claims")
+end
+
 -- U8, for a session that already holds the claim `other`. Returns for how long it may not claim the
 -- item of `record` as well. If it may, `other` is no longer alone.
 local function keep_apart(tx, path, record, other)
-  local held <const> = record_of(tx, path, name_of(other))
+  local its_queue <const> = other:match("^(.+)/claims/[^/]+$") or path
+  local held <const> = record_of(tx, its_queue, name_of(other))
   local is_alone <const> = held and held.alone
   local held_ms <const> = is_alone and isolation_left(tx, held, tx:stat(other).ctime) or 0
   if held_ms > 0 then return held_ms end
@@ -493,7 +506,7 @@ local function keep_apart(tx, path, record, other)
     save(tx, path, record)
   elseif left_ms <= 0 and is_alone then
     held.alone = nil
-    save(tx, path, held)
+    save(tx, its_queue, held)
   end
   return left_ms
 end
@@ -516,7 +529,7 @@ local function serve(tx, args, give, claims)
   if item then
     if mine then tx:leave(path) end
     local record <const> = tracked and record_of(tx, path, name_of(item))
-    local other <const> = claims and (tracked or args.lease or args.max_attempts) and tx:owned(path .. "/claims")
+    local other <const> = claims and (tracked or args.lease or args.max_attempts) and other_claim(tx, path)
     local left_ms <const> = other and keep_apart(tx, path, record, other) or 0
     if left_ms <= 0 then return give(tx, args, item, record, other) end
     if args.try then return nil end
@@ -581,7 +594,7 @@ local function claim_it(tx, args, item, record, other)
   record = record or (lease or args.max_attempts) and track(tx, path, found.item, 0)
   if record then
     record.attempts, record.node, record.unused = record.attempts + 1, "/claimed/" .. found.item, nil
-    record.limit, record.alone, record.since = args.max_attempts, not other or nil, nil
+    record.limit, record.alone, record.since = args.max_attempts, not (other or args.shared) or nil, nil
     save(tx, path, record)
     found.id, found.attempts = record.id, record.attempts
   end
@@ -599,6 +612,8 @@ queue.about.claim = {
     lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
               doc = "The milliseconds after which the worker loses its claim." },
     max_attempts = MAX_ATTEMPTS,
+    shared = { "boolean?", doc = "True if the worker runs other items in other sessions, so that a crash is no " ..
+                                 "proof against this one." },
   },
   result = { "record?", doc = "Nil if you passed `try = true` and no item was immediately available.", fields = {
     item = "string",

@@ -28,9 +28,11 @@ struct item {
 static void pack_claim(struct buf *params, const struct options *o)
 {
     pack_map(params,
-             1U + options_given(o, FLAG_CLAIM_LEASE) + options_given(o, FLAG_MAX_ATTEMPTS));
+             2U + options_given(o, FLAG_CLAIM_LEASE) + options_given(o, FLAG_MAX_ATTEMPTS));
     pack_cstr(params, "path");
     pack_cstr(params, o->words[0]);
+    pack_cstr(params, "shared");
+    pack_bool(params, options_number(o, FLAG_CONCURRENCY, 1) > 1);
     if (options_given(o, FLAG_MAX_ATTEMPTS)) {
         pack_cstr(params, "max_attempts");
         pack_uint(params, o->number[FLAG_MAX_ATTEMPTS]);

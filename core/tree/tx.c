@@ -193,8 +193,12 @@ bool tx_owned_next(struct tx *t, uint64_t session, struct bytes top, struct byte
     struct buf prefix = { 0 }, from = { 0 }, key = { 0 };
     bool found;
 
-    note_read(t, top);
-    if (!permission_check(t->who, PERMISSION_READ, top)) return false;
+    if (top.len > 0) {
+        note_read(t, top);
+        if (!permission_check(t->who, PERMISSION_READ, top)) return false;
+    } else {
+        top = BYTES_LIT("/"); /* anywhere: the caller checks each node */
+    }
     node_owner_key(&prefix, session, top);
     if (!path_is_root(top)) buf_put_u8(&prefix, '/');
     node_owner_key(&from, session, after);

@@ -318,8 +318,9 @@ int tx_object_find(lua_State *L)
 int tx_object_owned(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_path_at(L, 2), after = { 0 };
+    struct bytes path = { 0 }, after = { 0 };
 
+    if (!lua_isnoneornil(L, 2)) path = tx_path_at(L, 2);
     if (!lua_isnoneornil(L, 3)) after = tx_path_at(L, 3);
     do {
         tx_charge_read(L, run, TX_SEEK_FUEL);
@@ -332,7 +333,9 @@ int tx_object_owned(lua_State *L)
         buf_put_bytes_raw(&run->other, buf_bytes(&run->name));
         after = buf_bytes(&run->other);
         tx_charge_path(L, after.len);
-    } while (!permission_holds(run->tx->who, PERMISSION_READ, after)); /* a rule hides it */
+    } while (
+        !permission_holds(run->tx->who, PERMISSION_READ, after) || /* a rule hides it */
+        (path.len == 0 && !permission_holds(run->tx->who, PERMISSION_WRITE, after)));
     text_push(L, after);
     return 1;
 }

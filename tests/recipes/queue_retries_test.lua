@@ -422,6 +422,29 @@ for position = 1, 4 do
   end)
 end
 
+for name, rules in pairs { admin = "allow admin /", queue = { "allow queue /q", "allow queue /a" } } do
+  test("a crash in another queue of a worker with " .. name .. " uses no attempt", function(t)
+    local ann <const> = t:session { user = "ann", rules = rules }
+    add(t, "valid", { max_attempts = 1 })
+    t:call("queue.add", { path = "/a", value = "poison", max_attempts = 1 })
+    claim(ann)
+    ann:call("queue.claim", { path = "/a" })
+    ann:close()
+    t:equal({ claim(t:session()).value, t:session():call("queue.claim", { path = "/a" }).value }, { "valid", "poison" })
+  end)
+end
+
+test("a worker's waiting calls do not hide its claim in another queue", function(t)
+  local ann <const> = t:session()
+  for _ = 1, 60 do ann:start("queue.claim", { path = "/a" }) end
+  add(t, "valid", { max_attempts = 1 })
+  claim(ann)
+  t:call("queue.add", { path = "/z", value = "poison", max_attempts = 1 })
+  ann:call("queue.claim", { path = "/z" })
+  ann:close()
+  t:equal(claim(t:session()).value, "valid")
+end)
+
 local function add_suspect(t)
   add(t, "suspect", { max_attempts = 3 })
   for _ = 1, 2 do claim_and_crash(t, 1) end

@@ -146,6 +146,18 @@ def the_command_of_a_killed_worker_is_stopped_before_its_item_is_delivered_again
 
 
 @rule
+def killing_a_concurrent_worker_makes_no_dead_letters():
+    add("/several", "one", "two")
+    killed = start("/several", "sleep 1000", "--concurrency", "2", "--max-attempts", "1")
+    wait_for(lambda: len(lines("/several")) == 2, "both commands run")
+    killed.kill()
+    killed.wait()
+    worker = start("/several", "", "--max-attempts", "1")
+    wait_for(lambda: len(lines("/several")) == 4, "both items are delivered again")
+    stop(worker)
+
+
+@rule
 def the_worker_survives_a_deleted_claim():
     add("/deleted", "deleted")
     worker, _ = start_trapping("/deleted")
