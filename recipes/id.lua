@@ -30,7 +30,7 @@ local function skipped(tx, path)
   return tx.skipped_ids or
          tx:fail(path .. " may have issued numbers in writes that a restore or recovery has lost: an " ..
                  "administrator must run `tidelock set /tidelock/skipped-ids N`, where N is at least " ..
-                 "the highest such number, or 0")
+                 "the highest such number, or 0", { code = "suspended" })
 end
 
 id.about.next = {
@@ -40,7 +40,10 @@ id.about.next = {
     count = { "natural?", min = 1, max = COUNT_MAX, doc = "How many numbers to allocate (default 1)." },
   },
   result = { first = "natural", last = "natural" },
-  errors = { overflow = { doc = "The sequence has run out of numbers.", fields = { last = "natural" } } },
+  errors = {
+    overflow = { doc = "The sequence has run out of numbers.", fields = { last = "natural" } },
+    suspended = "After a restore, a new sequence needs `/tidelock/skipped-ids`.",
+  },
 }
 function id.next(tx, args)
   tx:overdraft("data")

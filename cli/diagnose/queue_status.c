@@ -13,10 +13,10 @@
 #include "core/base/errors.h"
 #include "core/base/escape.h"
 
-struct listing {
+struct queue_listing {
     const struct options *o;
     struct buf *out;
-    void (*put)(struct listing *l, const msgpack_object *item);
+    void (*put)(struct queue_listing *l, const msgpack_object *item);
     struct buf after; /* empty after the last page */
     uint64_t count;
 };
@@ -73,7 +73,7 @@ int queue_status_fetch(const struct options *o, struct remote *remote, struct bu
 
 static void take_page(void *ctx, const msgpack_object *result)
 {
-    struct listing *l = ctx;
+    struct queue_listing *l = ctx;
     const msgpack_object *page = rpc_member(result, "value");
 
     for (struct items each = field_items(page, "items"); items_next(&each); l->count++)
@@ -83,7 +83,7 @@ static void take_page(void *ctx, const msgpack_object *result)
         buf_put_bytes_raw(&l->after, field_bytes(page, "after"));
 }
 
-static int list(struct listing *l, struct remote *remote, const char *function)
+static int list(struct queue_listing *l, struct remote *remote, const char *function)
 {
     int code;
 
@@ -109,7 +109,7 @@ static void put_state(struct buf *out, const msgpack_object *item)
     }
 }
 
-static void put_item(struct listing *l, const msgpack_object *item)
+static void put_item(struct queue_listing *l, const msgpack_object *item)
 {
     const struct bytes id = field_bytes(item, "id"), error = field_bytes(item, "error");
 
@@ -132,7 +132,7 @@ static int print_items(const struct options *o, const char *function, bool has_s
 {
     struct remote remote;
     struct buf text = { 0 };
-    struct listing l = { .o = o, .out = &text, .put = put_item };
+    struct queue_listing l = { .o = o, .out = &text, .put = put_item };
     int code = remote_open(&remote, o, 0);
 
     if (code != 0) return ask_fail(o, code, remote.message);
@@ -159,7 +159,7 @@ int command_queue_dead(const struct options *o)
 
 /* --- queue requeue --- */
 
-static void put_id(struct listing *l, const msgpack_object *item)
+static void put_id(struct queue_listing *l, const msgpack_object *item)
 {
     buf_put_bytes(l->out, field_bytes(item, "id"));
 }
@@ -190,7 +190,7 @@ static int collect_ids(const struct options *o, struct remote *remote, struct bu
     buf_clear(ids);
     for (size_t i = 1; i < o->words_count; i++) buf_put_bytes(ids, bytes_str(o->words[i]));
     if (code != 0 || o->words_count > 1) return code;
-    return list(&(struct listing){ .o = o, .out = ids, .put = put_id }, remote,
+    return list(&(struct queue_listing){ .o = o, .out = ids, .put = put_id }, remote,
                 "queue.dead");
 }
 

@@ -294,7 +294,7 @@ static bool is_feature_test(const struct lint *l)
 static bool is_field_of_tx(const struct token *t)
 {
     return is(t, "id") || is(t, "session") || is(t, "zxid") || is(t, "user") ||
-           is(t, "caller");
+           is(t, "caller") || is(t, "skipped_ids");
 }
 
 /* "tx.name". A method may be passed on, or be called with `tx` as its first argument. */

@@ -137,7 +137,7 @@ int traversal_pairs(lua_State *L)
 static char WALKS; /* its address is the registry's key for the walks, by table */
 
 /* The keys that `next` has seen in one table. Its user values are the tables KEYS and PLACES. */
-struct walk {
+struct traversal {
     lua_Integer first; /* the keys before this place have been found removed */
     lua_Integer last;
 };
@@ -145,7 +145,7 @@ struct walk {
 enum { TABLE = 1, KEY, ALL_WALKS, WALK, KEYS, PLACES }; /* on the stack */
 
 /* Returns NULL if the table has no walk yet. */
-static struct walk *push_walk(lua_State *L)
+static struct traversal *push_walk(lua_State *L)
 {
     if (lua_rawgetp(L, LUA_REGISTRYINDEX, &WALKS) == LUA_TNIL) {
         lua_newtable(L);
@@ -159,12 +159,12 @@ static struct walk *push_walk(lua_State *L)
     return lua_touserdata(L, WALK);
 }
 
-static struct walk *push_new_walk(lua_State *L)
+static struct traversal *push_new_walk(lua_State *L)
 {
     lua_settop(L, ALL_WALKS);
-    struct walk *w = lua_newuserdatauv(L, sizeof *w, 2);
+    struct traversal *w = lua_newuserdatauv(L, sizeof *w, 2);
 
-    *w = (struct walk){ .first = 1 };
+    *w = (struct traversal){ .first = 1 };
     for (int i = 1; i <= 2; i++) {
         lua_newtable(L);
         lua_pushvalue(L, -1);
@@ -187,7 +187,7 @@ static lua_Integer place_of(lua_State *L, int key)
     return place;
 }
 
-static void append_new_keys(lua_State *L, struct walk *w)
+static void append_new_keys(lua_State *L, struct traversal *w)
 {
     const lua_Integer count = push_keys(L, TABLE);
     const int list = lua_gettop(L);
@@ -206,7 +206,7 @@ static void append_new_keys(lua_State *L, struct walk *w)
 }
 
 /* Pushes the first key after `place` that the table still has, and its value. */
-static bool push_entry_after(lua_State *L, struct walk *w, lua_Integer place)
+static bool push_entry_after(lua_State *L, struct traversal *w, lua_Integer place)
 {
     for (lua_Integer i = place < w->first ? w->first : place + 1; i <= w->last; i++) {
         sandbox_charge(L, STEP_FUEL);
@@ -236,7 +236,7 @@ static bool push_only_entry(lua_State *L)
 /* Returns the number of results: 2, or 0 at the end. */
 static int push_next_entry(lua_State *L)
 {
-    struct walk *w = push_walk(L);
+    struct traversal *w = push_walk(L);
 
     if (w == NULL && push_only_entry(L)) {
         if (lua_isnil(L, -2) || lua_rawequal(L, KEY, -2)) return 0;
