@@ -161,7 +161,7 @@ func (s *Session) newGrant(r *request, value Map) (*Grant, error) {
 	g := &Grant{
 		Path: c.localPath(asString(value["path"])), node: asString(value["path"]), Token: asInt(value["token"]),
 		Result: value, session: s, kind: kind, listed: append([]any(nil), asList(value["paths"])...),
-		confirmed: make(chan struct{}), unconfirmed: map[string]bool{},
+		confirmed: make(chan struct{}), stopping: make(chan struct{}), unconfirmed: map[string]bool{},
 	}
 	g.own = scope{client: c, chain: []*scope{&g.own}, guard: g}
 	if !kind.managed {

@@ -99,6 +99,9 @@ func (b *scopedTask) enter() (entered, inUse bool) {
 	}
 	g.blocks, g.scopes = append(g.blocks, b), append(g.scopes, &b.scope)
 	c.blocks[b] = struct{}{}
+	if b.inLoop && g.handedOver {
+		b.cancel()
+	}
 	return true, false
 }
 

@@ -2,14 +2,17 @@ package tidelock
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
 // Election elects one leader at a time, in the order in which the candidates arrive. A leader's
 // term is a [Grant], and releasing it resigns.
 type Election struct {
-	client *Client
-	path   string
+	client   *Client
+	path     string
+	function string // of the user's own election, or empty
+	args     Map
 }
 
 // Leader describes the current leader of an election.
@@ -23,28 +26,56 @@ type Leader struct {
 var termKind = grantKind{release: ending{function: "election.resign", outcome: "resigned", onlyDeletes: true}, patient: true}
 
 // Election returns the election at path. It sends no request.
-func (c *Client) Election(path string) *Election { return &Election{c, c.FullPath(path)} }
+func (c *Client) Election(path string) *Election {
+	return &Election{client: c, path: c.FullPath(path)}
+}
+
+// Using returns an election whose candidates call your own function, such as "zoned.campaign". It
+// gets args, the path, and the value unless that is empty.
+func (e *Election) Using(function string, args Map) *Election {
+	return &Election{e.client, e.path, function, args}
+}
+
+func (e *Election) campaign(value string) (grantKind, string, Map) {
+	if e.function == "" {
+		return termKind, "election.campaign", Map{"path": e.path, "value": value}
+	}
+	args := Map{}
+	for name, argument := range e.args {
+		args[name] = argument
+	}
+	if args["path"] = e.path; value != "" {
+		args["value"] = value
+	}
+	return grantKind{patient: true}, e.function, args
+}
 
 // Lead waits to be elected once. It is short for c.Election(path).Campaign(ctx, value).
 func (c *Client) Lead(ctx context.Context, path, value string) (*Grant, error) {
 	return c.Election(path).Campaign(ctx, value)
 }
 
-// WhileLeading runs task whenever this client leads the election at path. When a term is lost, it
-// cancels the task's context, waits for the task to return and campaigns again. It opens a new
-// session if necessary, and it continues through outages of any length.
+// WhileLeading runs task whenever this client leads the election at path. When a term is lost or
+// the leader is asked to stop, it cancels the task's context, waits for the task to return and campaigns
+// again. It opens a new session if necessary, and it continues through outages of any length.
 //
 // If task fails or panics during its term, WhileLeading reports that, resigns, pauses and campaigns
 // again. If task returns nil, WhileLeading resigns and returns nil. It also returns when ctx is done,
 // when the client is closed, or when the cluster rejects the campaign.
 func (c *Client) WhileLeading(ctx context.Context, path, value string, task func(ctx context.Context, term *Grant) error) error {
-	l := c.startLoop("leader", c.FullPath(path))
+	return c.Election(path).WhileLeading(ctx, value, task)
+}
+
+// WhileLeading is [Client.WhileLeading] for this election.
+func (e *Election) WhileLeading(ctx context.Context, value string, task func(ctx context.Context, term *Grant) error) error {
+	c := e.client
+	l := c.startLoop("leader", e.path)
 	defer l.end()
 	for {
 		var term *Grant
 		_, err := c.openSession(ctx)
 		if l.enter(loopWaiting); err == nil {
-			term, err = c.Election(path).Campaign(ctx, value, Unguarded())
+			term, err = e.Campaign(ctx, value, Unguarded())
 		}
 		switch {
 		case err == nil:
@@ -53,6 +84,12 @@ func (c *Client) WhileLeading(ctx context.Context, path, value string, task func
 				return recovering(func() error { return task(ctx, term) })
 			}, true)
 			if l.enter(loopWaiting); term.Err() != nil {
+				continue
+			}
+			c.mu.Lock()
+			wasAsked := term.handedOver
+			c.mu.Unlock()
+			if wasAsked && ctx.Err() == nil && (err == nil || errors.Is(err, context.Canceled)) {
 				continue
 			}
 			// After the loss of an enclosing grant, every task would fail.
@@ -75,12 +112,14 @@ func (c *Client) WhileLeading(ctx context.Context, path, value string, task func
 
 // Campaign waits to be elected, and publishes value to the observers.
 func (e *Election) Campaign(ctx context.Context, value string, with ...Option) (*Grant, error) {
-	return e.client.waitFor(ctx, termKind, "election.campaign", Map{"path": e.path, "value": value}, with)
+	kind, function, args := e.campaign(value)
+	return e.client.waitFor(ctx, kind, function, args, with)
 }
 
 // TryCampaign becomes the leader if that is possible without waiting.
 func (e *Election) TryCampaign(ctx context.Context, value string, with ...Option) (term *Grant, ok bool, err error) {
-	return e.client.try(ctx, termKind, "election.campaign", Map{"path": e.path, "value": value}, with)
+	kind, function, args := e.campaign(value)
+	return e.client.try(ctx, kind, function, args, with)
 }
 
 // Proclaim changes the published value. It fails with [ErrNotLeader] if the term has ended.

@@ -29,6 +29,7 @@ type Grant struct {
 	cancel    context.CancelFunc
 	own       scope         // of ctx
 	confirmed chan struct{} // closed when a server has first checked all nodes
+	stopping  chan struct{}
 
 	unconfirmed map[string]bool // the nodes that no server has checked yet
 	deadline    time.Time       // of the maximum hold time or the lease
@@ -125,6 +126,30 @@ func (g *Grant) held() bool {
 // Context returns a context that is cancelled when the grant is lost or released. The client's
 // writes that get this context carry the grant's guard.
 func (g *Grant) Context() context.Context { return g.ctx }
+
+// Stopping returns a channel that is closed when the grant ends, or its holder is asked to stop. The
+// holder can then still write, and should finish its work and release the grant.
+func (g *Grant) Stopping() <-chan struct{} { return g.stopping }
+
+// signalStop requires the client's mutex.
+func (g *Grant) signalStop() {
+	select {
+	case <-g.stopping:
+	default:
+		close(g.stopping)
+	}
+}
+
+// recall passes on a recipe's request to stop. It requires the client's mutex.
+func (g *Grant) recall() {
+	g.handedOver = true
+	g.signalStop()
+	for _, task := range g.blocks {
+		if task.inLoop {
+			task.cancel()
+		}
+	}
+}
 
 // Err returns why the grant was lost: [ErrNoNode] if its node was deleted or its time is up,
 // [ErrSessionExpired], or [ErrClosed]. It returns nil while the grant is held, and after a release
@@ -309,6 +334,7 @@ func (g *Grant) end(cause error) {
 		g.dismiss()
 	}
 	g.cancel()
+	g.signalStop()
 	for _, b := range g.blocks {
 		b.cancel()
 	}

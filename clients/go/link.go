@@ -232,6 +232,12 @@ func (c *Client) dispatch(l *link, m *message) {
 			delete(l.session.ephemerals, key.path)
 			l.session.grantDeleted(key, at(m.params, 3) == true)
 		}
+	case "grant_stopping":
+		if ownSession {
+			for _, g := range l.session.grants[grantKey{asString(at(m.params, 1)), asInt(at(m.params, 2))}] {
+				g.recall()
+			}
+		}
 	case "recall":
 		l.recall(asInt(at(m.params, 0)), asInt(at(m.params, 1)))
 	case "nodes", "events", "progress", "lagged":

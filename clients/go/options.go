@@ -79,6 +79,12 @@ func MaxHold(limit time.Duration) Option {
 	return checkUnit("MaxHold", limit, argument("max_hold", milliseconds(limit)))
 }
 
+// MinHold keeps a [Mutex], a [MultiMutex] or a permit taken for this long after it was granted, even
+// if it is released. With TryLock, it runs a scheduled job once per tick among several replicas.
+func MinHold(limit time.Duration) Option {
+	return checkUnit("MinHold", limit, argument("min_hold", milliseconds(limit)))
+}
+
 // Label names the holder of a lock or a permit in `tidelock locks`, for example by a request's ID.
 // The maximum is 100 bytes.
 func Label(text string) Option { return argument("label", text) }

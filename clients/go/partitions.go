@@ -166,6 +166,12 @@ func (p *partitionLoop) runTask(ctx context.Context, partition *Partition) error
 		if err := taskCtx.Err(); err != nil {
 			return err
 		}
+		go func() {
+			<-taskCtx.Done()
+			p.client.mu.Lock()
+			defer p.client.mu.Unlock()
+			g.signalStop()
+		}()
 		err := recovering(func() error { return p.task(taskCtx, partition) })
 		isConsequence := taskCtx.Err() != nil && (errors.Is(err, taskCtx.Err()) || Name(err) != "")
 		if err != nil && !isConsequence {
@@ -173,7 +179,7 @@ func (p *partitionLoop) runTask(ctx context.Context, partition *Partition) error
 		}
 		p.client.mu.Lock()
 		defer p.client.mu.Unlock()
-		g.handedOver = ctx.Err() != nil
+		g.handedOver = g.handedOver || ctx.Err() != nil
 		return err
 	}, true)
 	if err == nil {

@@ -45,6 +45,13 @@ export interface StopOptions {
   signal?: AbortSignal | undefined
 }
 
+export interface LeaderLoopOptions extends StopOptions {
+  /** The function of your own election. Default: `election.campaign`. */
+  call?: string | undefined
+  /** Its arguments besides `path` and `value`. */
+  args?: Record<string, unknown> | undefined
+}
+
 export interface Limits {
   /** Milliseconds after which the call fails with `timeout`, whether or not a server responds. */
   timeout?: number | undefined
@@ -134,6 +141,8 @@ export interface LockOptions extends ReadWriteOptions {
   delay?: number | undefined
   /** Milliseconds after which the lock is lost. Its signal is aborted before another client can get it. */
   maxHold?: number | undefined
+  /** Milliseconds from its grant for which the lock stays taken, even if it is released. */
+  minHold?: number | undefined
 }
 
 export interface RequestLockOptions extends Pick<LockOptions, 'wait' | 'delay' | 'maxHold'> {
@@ -346,9 +355,10 @@ export class Client extends EventEmitter {
    * Runs `work` during each term. After a loss, it waits for `work` to settle and campaigns again, in a new session
    * if necessary. If `work` settles during its term, the loop resigns. A result ends the loop. After an error, it
    * reports that, pauses and campaigns again. `options.signal` and `close` abort `term.signal` and end the loop.
+   * A request to stop also aborts it, and the loop then campaigns again.
    */
   whileLeading<T> (
-    path: string, value: string, work: (term: Term) => T | PromiseLike<T>, options?: StopOptions
+    path: string, value: string, work: (term: Term) => T | PromiseLike<T>, options?: LeaderLoopOptions
   ): Promise<T | undefined>
   /** Yields each leader's value, or `undefined` while there is none. Unlike {@link Election.follow}, it needs a session. */
   leaders (path: string, options?: StopOptions): AsyncGenerator<string | undefined, void>
@@ -405,6 +415,8 @@ export class Grant<Result = any> implements Guard {
   readonly held: boolean
   /** Is aborted when the grant is lost or released. */
   readonly signal: AbortSignal
+  /** Like `signal`, but is also aborted when the holder is asked to stop. It can then still write. */
+  readonly stopping: AbortSignal
   /** Whether the work should stop, like `signal.aborted`. */
   readonly aborted: boolean
   /** What to throw once `aborted` is true: a `LockLostError`, or the reason for stopping a leader loop. */

@@ -65,6 +65,9 @@ void call_grant(struct client_call *call, const struct grant_function *f); /* NU
 /* As call_recipe(), for an acquisition. `flags` are TL_TRY, TL_REENTRANT and TL_NESTED. */
 void call_acquire(struct client_call *call, tl_client *c, const struct grant_function *f,
                   const char *path, uint32_t more, unsigned flags);
+/* Builds the request of tl_acquire(). It is in recipes.c. */
+void call_declared(struct client_call *call, tl_client *c, const char *function,
+                   struct bytes args, const tl_acquire_options *options);
 /* The second half of call_acquire(). The caller has counted call_flags_count() members for it. */
 void call_expect_grant(struct client_call *call, const struct grant_function *f,
                        unsigned flags);

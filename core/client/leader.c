@@ -49,6 +49,9 @@ struct leader_loop {
     unsigned interrupts;  /* of the client, when the loop began */
     unsigned short_terms; /* in a row */
     uint32_t pause_ms;    /* before the next campaign */
+    const char *value;
+    const char *function; /* NULL: the built-in election */
+    struct bytes args;
     tl_leader_task task;
     void *ctx;
 };
@@ -77,7 +80,7 @@ static void end_term(struct leader_loop *l, const tl_lock *term, bool was_short)
     l->short_terms = was_short ? l->short_terms + 1 : 0;
     if (was_short) l->pause_ms = backoff_ms(c, l->short_terms, SHORT_TERM_MS);
     client_unlock(c);
-    if (must_resign) (void) tl_resign(c, term);
+    if (must_resign) (void) (l->function != NULL ? tl_release : tl_resign)(c, term);
 }
 
 /* Returns whether to campaign again. The task counts as running before it can start, so either
@@ -101,7 +104,7 @@ static bool serve_term(struct leader_loop *l, const tl_lock *term)
     return again;
 }
 
-static int campaign(struct leader_loop *l, const char *value, tl_lock *term)
+static int campaign(struct leader_loop *l, tl_lock *term)
 {
     struct client_call call;
     int code = l->pause_ms == 0 ? 0 : tl_sleep(l->client, l->pause_ms);
@@ -115,16 +118,17 @@ static int campaign(struct leader_loop *l, const char *value, tl_lock *term)
     if (atomic_load(&l->client->interrupts) != l->interrupts) {
         return client_fail(ERR_CANCELLED, NULL);
     }
-    call_campaign(&call, l->client, l->loop.path, value, 0);
+    if (l->function != NULL) call_declared(&call, l->client, l->function, l->args, NULL);
+    else call_campaign(&call, l->client, l->loop.path, l->value, 0);
     call.fence = FENCE_NONE;
     call.interrupts = l->interrupts;
     return call_wait(&call, &(struct call_out){ .lock = term });
 }
 
-static int lead_repeatedly(struct leader_loop *l, const char *value)
+static int lead_repeatedly(struct leader_loop *l)
 {
     for (tl_lock term;;) {
-        const int code = campaign(l, value, &term);
+        const int code = campaign(l, &term);
 
         if (code == 0 && !serve_term(l, &term)) return 0;
         if (code == 0) continue;
@@ -144,24 +148,39 @@ static int lead_repeatedly(struct leader_loop *l, const char *value)
     }
 }
 
-int tl_while_leading(tl_client *c, const char *path, const char *value, tl_leader_task task,
-                     void *ctx)
+static int run_loop(tl_client *c, const char *path, struct leader_loop l)
 {
-    struct leader_loop l = {
-        .client = c, .interrupts = atomic_load(&c->interrupts), .task = task, .ctx = ctx
-    };
-
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
-    if (path == NULL) return client_check_path("election.campaign", path);
+    l.client = c;
+    l.interrupts = atomic_load(&c->interrupts);
     CLIENT_RETAINED(c);
 
     client_lock(c);
     loop_begin(&l.loop, c, "leader", path);
     client_unlock(c);
-    const int code = lead_repeatedly(&l, value);
+    const int code = lead_repeatedly(&l);
 
     client_lock(c);
     loop_end(&l.loop);
     client_unlock(c);
     return code;
+}
+
+int tl_while_leading(tl_client *c, const char *path, const char *value, tl_leader_task task,
+                     void *ctx)
+{
+    if (path == NULL) return client_check_path("election.campaign", path);
+    return run_loop(c, path,
+                    (struct leader_loop){ .value = value, .task = task, .ctx = ctx });
+}
+
+int tl_while_leading_with(tl_client *c, const char *function, const void *args,
+                          size_t args_len, tl_leader_task task, void *ctx)
+{
+    const struct leader_loop l = {
+        .function = function, .args = bytes_of(args, args_len), .task = task, .ctx = ctx
+    };
+
+    if (function == NULL) return client_fail(ERR_BAD_PARAMS, "`function` must not be NULL");
+    return run_loop(c, function, l);
 }

@@ -3,6 +3,7 @@
 
 #include "core/base/check.h"
 #include "core/client/call.h"
+#include "core/client/protocol/grant_stop.h"
 
 struct tl_lock_watcher {
     struct object object;
@@ -16,6 +17,9 @@ struct tl_lock_watcher {
     int code; /* once it has ended */
     tl_lock_end_fn fn;
     void *ctx;
+    bool is_stopping;
+    tl_lock_stop_fn on_stop;
+    void *stop_ctx;
     size_t count;
     struct client_grant *grants[];
 };
@@ -57,6 +61,22 @@ static void on_end(void *ctx, int code)
     if (!w->object.closed && !w->object.client->inherited) note_end(w);
     if (w->fn != NULL && !w->object.closed && !w->object.client->inherited)
         w->fn(w->ctx, code);
+}
+
+static void call_on_stop(const tl_lock_watcher *w)
+{
+    if (w->on_stop != NULL && !w->ended && !w->object.closed &&
+        !w->object.client->inherited)
+        w->on_stop(w->stop_ctx);
+}
+
+static void note_stop(void *ctx)
+{
+    tl_lock_watcher *w = ctx;
+
+    if (w->is_stopping) return;
+    w->is_stopping = true;
+    call_on_stop(w);
 }
 
 static void watcher_end(struct object *o)
@@ -186,6 +206,7 @@ static tl_lock_watcher *watcher_new(tl_client *c, const tl_lock *locks, size_t c
          w->count++) {
         w->grants[w->count] = client_core_grant_watch(
             c->core, client_now_ms(), read_bytes(&r, SIZE_MAX), w->token, on_end, w);
+        client_grant_on_stop(w->grants[w->count], note_stop);
     }
     buf_fini(&nodes);
     turn_send(c);
@@ -213,6 +234,18 @@ int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count,
     }
     client_unlock(c);
     return code == 0 ? 0 : client_fail(code, NULL);
+}
+
+void tl_lock_on_stop(tl_lock_watcher *w, tl_lock_stop_fn fn, void *ctx)
+{
+    tl_client *c = w->object.client;
+
+    if (c->inherited) return;
+    client_lock(c);
+    w->on_stop = fn;
+    w->stop_ctx = ctx;
+    if (w->is_stopping) call_on_stop(w);
+    client_unlock(c);
 }
 
 void lock_watcher_of_loop(tl_lock_watcher *w, unsigned interrupts)
@@ -271,8 +304,13 @@ int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms)
     /* A task takes ERR_TIMEOUT for "still the leader", and would spin. */
     if (code == 0 && w->is_of_loop && !w->ended && tl_scope_error(scope) != 0)
         code = ERR_CANCELLED;
-    while (code == 0 && !w->ended && (code = wait_error(c, interrupts, until_ms)) == 0) {
+    while (code == 0 && !w->ended && !w->is_stopping &&
+           (code = wait_error(c, interrupts, until_ms)) == 0) {
         client_wait(c, &c->turned, until_ms);
+    }
+    if (code == 0 && !w->ended) {
+        code = ERR_STOPPING;
+        why = "the holder was asked to stop: finish the work and release the grant";
     }
     if (code == 0) code = w->by_shutdown ? ERR_CLOSED : w->code;
     if (code == w->code) note_loss_returned(w);

@@ -21,7 +21,9 @@ static void build_acquire(struct client_call *call, tl_client *c, const char *co
                           size_t count, const tl_lock_options *o)
 {
     const char *label = o->size == sizeof *o ? o->label : NULL;
-    const uint32_t more = 0u + (o->delay_ms != 0) + (o->max_hold_ms != 0) + (label != NULL);
+    const uint32_t min_hold_ms = o->size == sizeof *o ? o->min_hold_ms : 0;
+    const uint32_t more = 0u + (o->delay_ms != 0) + (o->max_hold_ms != 0) +
+                          (min_hold_ms != 0) + (label != NULL);
 
     if (count == 1) {
         call_acquire(call, c, &LOCK_ACQUIRE, paths[0], more, o->flags);
@@ -38,6 +40,7 @@ static void build_acquire(struct client_call *call, tl_client *c, const char *co
         pack_uint(call_member(call, "delay"), o->delay_ms == TL_NO_DELAY ? 0 : o->delay_ms);
     }
     if (o->max_hold_ms != 0) pack_uint(call_member(call, "max_hold"), o->max_hold_ms);
+    if (min_hold_ms != 0) pack_uint(call_member(call, "min_hold"), min_hold_ms);
     if (label != NULL) pack_cstr(call_member(call, "label"), label);
     call_wait_limit(call, o->wait_ms);
 }

@@ -191,8 +191,8 @@ static const tl_acquire_options *acquire_options(struct client_call *call,
     return &none;
 }
 
-static void build_acquire(struct client_call *call, tl_client *c, const char *function,
-                          struct bytes args, const tl_acquire_options *options)
+void call_declared(struct client_call *call, tl_client *c, const char *function,
+                   struct bytes args, const tl_acquire_options *options)
 {
     call_function(call, c, METHOD_CALL, function);
     const tl_acquire_options *o = acquire_options(call, options);
@@ -216,7 +216,7 @@ int tl_acquire(tl_client *c, const char *function, const void *args, size_t args
 {
     struct client_call call;
 
-    build_acquire(&call, c, function, bytes_of(args, args_len), options);
+    call_declared(&call, c, function, bytes_of(args, args_len), options);
     return call_wait(&call, &(struct call_out){ .lock = grant, .value = value, .value_len = value_len });
 }
 
@@ -225,7 +225,7 @@ uint64_t tl_acquire_async(tl_client *c, const char *function, const void *args, 
 {
     struct client_call call;
 
-    build_acquire(&call, c, function, bytes_of(args, args_len), options);
+    call_declared(&call, c, function, bytes_of(args, args_len), options);
     return call_ask(&call, done, ctx);
 }
 

@@ -1048,8 +1048,12 @@ bool tl_lock_held(tl_lock_watcher *w);
 /* Blocks until the lock ends, and returns the callback's `code`. TL_TIMEOUT after `wait_ms`
  * (0 = without limit) and TL_CANCELLED say nothing about the lock. TL_CLOSED: the client is
  * shutting down. In a leader task, it keeps returning TL_CANCELLED after tl_interrupt()
- * and after the end of the thread's scope. */
+ * and after the end of the thread's scope. TL_STOPPING: the lock is still held, but a recipe has
+ * asked its holder to stop. */
 int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms);
+/* Calls `fn` once when a recipe asks the holder to stop, or now if it already has. */
+typedef void (*tl_lock_stop_fn)(void *ctx);
+void tl_lock_on_stop(tl_lock_watcher *w, tl_lock_stop_fn fn, void *ctx);
 /* Frees the watcher without releasing the lock; `fn` is not called any more. Accepts NULL. */
 void tl_lock_unwatch(tl_lock_watcher *w);
 
@@ -1066,6 +1070,7 @@ typedef struct tl_lock_options {
     tl_lock_end_fn on_end; /* of the watcher; may be NULL */
     void *ctx;
     const char *label; /* `tidelock locks` shows it; may be NULL */
+    uint32_t min_hold_ms; /* the locks stay taken for this long from their grant, even if released */
 } tl_lock_options;
 
 /* Acquires all `count` locks or none; locks[i] is the grant of paths[i], and all have one token.
@@ -1083,8 +1088,8 @@ uint64_t tl_lock_release_all_async(tl_client *c, const tl_lock *locks, size_t co
 int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count, uint64_t deadline_ms,
                       tl_lock_end_fn fn, void *ctx, tl_lock_watcher **watcher);
 
-/* The work of one term. It should return soon after tl_lock_held() turns false or the thread's
- * scope ends. It returns true to campaign again, and false to stop the loop. */
+/* The work of one term. It should return once tl_lock_wait() gives another code than
+ * TL_TIMEOUT. It returns true to campaign again, and false to stop the loop. */
 typedef bool (*tl_leader_task)(void *ctx, const tl_lock *term, tl_lock_watcher *watcher);
 
 /* The leader loop: campaigns, runs `task` on the calling thread, resigns, and campaigns again. It
@@ -1092,6 +1097,9 @@ typedef bool (*tl_leader_task)(void *ctx, const tl_lock *term, tl_lock_watcher *
  * or TL_TIMEOUT by tl_interrupt() or the scope, TL_CLOSED, or a permanent error. */
 int tl_while_leading(tl_client *c, const char *path, const char *value, tl_leader_task task,
                      void *ctx);
+/* The same for an election of your own. `function` and `args` are as in tl_acquire(). */
+int tl_while_leading_with(tl_client *c, const char *function, const void *args, size_t args_len,
+                          tl_leader_task task, void *ctx);
 
 /* A candidate in an election (recipe "election"). Needs a session. */
 typedef struct tl_election tl_election;

@@ -6,6 +6,7 @@
 #include "core/kv/pause.h"
 #include "core/resolver/inside.h"
 #include "core/tree/containers.h"
+#include "core/tree/grant_record.h"
 #include "core/tree/path.h"
 #include "core/tree/transient.h"
 
@@ -122,8 +123,10 @@ void expiring_note_commit(struct resolver *r, struct bytes ops)
     while (reader_left(&left) > 0) {
         CHECK(op_decode_valid(&left, &op) == 0);
         if (op.kind == OP_DELETE) deleted = op.path;
-        if (op.kind == OP_CREATE &&
-            (op.life == NODE_LEASED || (op.life == NODE_TTL && bytes_equal(op.path, deleted))))
+        if (op.kind != OP_CREATE) continue;
+        if (op.life == NODE_LEASED ||
+            (op.life == NODE_TTL &&
+             (bytes_equal(op.path, deleted) || path_is_within(op.path, BYTES_LIT(TREE_GRANTS)))))
             lock_note(r, op.path);
     }
 }

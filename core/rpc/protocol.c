@@ -141,6 +141,7 @@ static const char losses[] =
     "| `moved [session]` | The session was attached to another connection, on any server. Its requests on this one fail with `not_attached`. This notification may not arrive. |\n"
     "| `session_ended [session]` | The session has expired, or an administrator has ended it. |\n"
     "| `ephemeral_deleted [session, path, czxid, by_owner]` | Sent after `grant.watch`, whenever an ephemeral node of the open session is deleted. `by_owner` is true if the session itself deleted it. |\n"
+    "| `grant_stopping [session, path, czxid]` | Sent after `grant.watch`, when a recipe asks the holder of a grant to stop, and again for each `grant.watch` of that grant. |\n"
     "\n"
     "Missed notifications are not resent. After reconnecting, call `session.attach`, which\n"
     "shows whether the session has ended, and then `grant.watch` for each grant.\n";

@@ -48,6 +48,7 @@ bool grant_record_decode(const struct node *n, struct grant_record *record)
     record->lock_len = read_uint(&r);
     record->givers = read_raw(&r, reader_left(&r));
     record->mzxid = n->mzxid;
+    record->revoke_ms = n->life == NODE_TTL ? n->expires : 0;
     return !r.bad && record->path.len > 1 && record->lock_len <= record->path.len;
 }
 
@@ -64,8 +65,23 @@ bool grant_record_find(struct kv_view *v, struct bytes path, uint64_t token,
            grant_record_decode(&n, record) && bytes_equal(record->path, path);
 }
 
-static int store(struct tx *t, struct bytes path, struct bytes data)
+bool grant_record_holder(struct kv_view *v, struct bytes path, const struct node *n,
+                         struct bytes *holder_path, struct node *holder)
 {
+    char room[RECORD_PATH_BYTES];
+    struct grant_record record;
+
+    if (!bytes_equal(path_parent(path), BYTES_LIT(TREE_GRANTS)) || node_lacks_data(n) ||
+        !grant_record_decode(n, &record) || path_check_long(record.path) != 0)
+        return false;
+    *holder_path = record.path;
+    return node_read_head(v, record.path, holder) && holder->owner != 0 &&
+           bytes_equal(path, record_path(room, record.path, holder->czxid));
+}
+
+static int store(struct tx *t, struct bytes path, struct bytes data, uint64_t revoke_ms)
+{
+    struct op op = { .kind = OP_CREATE, .path = path, .data = data };
     const struct bytes directory = BYTES_LIT(TREE_GRANTS);
     struct node n;
 
@@ -76,8 +92,15 @@ static int store(struct tx *t, struct bytes path, struct bytes data)
         return ERR_EPHEMERAL_PARENT;
     const bool exists = node_read_head(&t->over.view, path, &n);
 
-    tx_append_uncounted(
-        t, &(struct op){ .kind = exists ? OP_SET : OP_CREATE, .path = path, .data = data });
+    if (revoke_ms > 0) { /* G3: a set would restart the TTL */
+        if (exists && n.children > 0) return ERR_NOT_EMPTY;
+        if (exists) tx_append_uncounted(t, &(struct op){ .kind = OP_DELETE, .path = path });
+        op.life = NODE_TTL;
+        op.life_ms = revoke_ms > t->clock_ms ? revoke_ms - t->clock_ms : 1;
+    } else if (exists) {
+        op.kind = OP_SET;
+    }
+    tx_append_uncounted(t, &op);
     return 0;
 }
 
@@ -91,7 +114,8 @@ int grant_record_put(struct tx *t, uint64_t token, const struct grant_record *re
     buf_put_uint(&data, record->lock_len);
     buf_put_bytes_raw(&data, record->givers);
     const struct tx_unasked unasked = tx_unasked_begin(t);
-    const int err = store(t, record_path(room, record->path, token), buf_bytes(&data));
+    const int err = store(t, record_path(room, record->path, token), buf_bytes(&data),
+                          record->revoke_ms);
 
     tx_unasked_end(t, unasked);
     buf_fini(&data);

@@ -12,7 +12,9 @@
  * Invariants:
  *   G1  A record is deleted in the transaction that deletes its holder's node.
  *   G2  If that node goes before `until_ms`, a placeholder keeps its path taken until then. Only a
- *       recursive delete leaves none. */
+ *       recursive delete leaves none.
+ *   G3  The record of a grant whose holder was asked to stop is a TTL node, and its expiry is that of
+ *       the holder's node. Nothing moves that deadline to a later time. */
 #ifndef CORE_TREE_GRANT_RECORD_H
 #define CORE_TREE_GRANT_RECORD_H
 
@@ -37,6 +39,7 @@ struct grant_record {
     uint64_t lock_len;   /* the lock's path is this prefix of `path` */
     struct bytes givers; /* for grant_giver_next(); the latest first */
     uint64_t mzxid;      /* of the record's node */
+    uint64_t revoke_ms;  /* G3: the deadline on the service clock, or 0 */
 };
 
 void grant_giver_put(struct buf *givers, const struct grant_giver *g);
@@ -46,7 +49,11 @@ bool grant_giver_next(struct reader *givers, struct grant_giver *g);
 bool grant_record_decode(const struct node *n, struct grant_record *record);
 bool grant_record_find(struct kv_view *v, struct bytes path, uint64_t token,
                        struct grant_record *record);
-/* Creates or replaces the record. Returns 0, ERR_TOO_LARGE or ERR_EPHEMERAL_PARENT. */
+/* Reads the holder's node of the record `n` at `path`. False: it is no record, or a stale one. */
+bool grant_record_holder(struct kv_view *v, struct bytes path, const struct node *n,
+                         struct bytes *holder_path, struct node *holder);
+/* Creates or replaces the record. Returns 0, ERR_TOO_LARGE, ERR_NOT_EMPTY or
+ * ERR_EPHEMERAL_PARENT. */
 int grant_record_put(struct tx *t, uint64_t token, const struct grant_record *record);
 
 /* Call before the node `n` at `path` is deleted. Deletes its record, and returns the milliseconds for

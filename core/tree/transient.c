@@ -123,11 +123,26 @@ static bool is_in_use(const struct tx *t, const struct node *n)
     return n->children > 0 || t->clock_ms < n->used_ms + TRANSIENT_IDLE_MS; /* D1 */
 }
 
+/* G3 of grant_record.h. The record goes with its holder. */
+static bool expire_holder(struct tx *t, struct bytes path, const struct node *n)
+{
+    struct buf copy = { 0 };
+    struct bytes holder_path;
+    struct node holder;
+
+    if (!grant_record_holder(&t->over.view, path, n, &holder_path, &holder)) return false;
+    buf_put_bytes_raw(&copy, holder_path);
+    tx_expire(t, buf_bytes(&copy));
+    buf_fini(&copy);
+    return true;
+}
+
 void tx_expire(struct tx *t, struct bytes path)
 {
     struct node n;
 
     CHECK(node_find(&t->over.view, path, &n)); /* T5 */
+    if (n.life == NODE_TTL && expire_holder(t, path, &n)) return;
     if (n.life == NODE_TRANSIENT && is_in_use(t, &n)) {
         tx_append(t, &(struct op){ .kind = OP_TOUCH, .path = path });
         return;

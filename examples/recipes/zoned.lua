@@ -1,8 +1,8 @@
---- An election in which candidates of the preferred zone go first. A leader is never deposed for them.
+--- An election in which candidates of the preferred zone go first, and ask another zone's leader to step down.
 -- @module zoned
 local zoned <const> = { about = {} }
 
-local PREFERRED <const> = "eu-west"
+local PREFERRED <const>, GRACE_MS <const> = "eu-west", 30000
 
 zoned.about.campaign = {
   grant = { exclusive = true, order = function(a, b) return a.zone == PREFERRED and b.zone ~= PREFERRED end },
@@ -13,10 +13,13 @@ zoned.about.campaign = {
 -- @param tx
 -- @param args
 function zoned.campaign(tx, args)
-  tx:claim(args.path)
-  local leader <const> = args.path .. "/leader"
+  tx:claim(args.path, "election") -- observers of an election can follow this one
+  local leader <const>, zone <const> = args.path .. "/leader", args.path .. "/zone"
+  if args.zone == PREFERRED and tx:get(zone) ~= PREFERRED then tx:revoke(leader, { grace = GRACE_MS }) end
   local is_mine <const>, wait <const> = tx:take_turn(args.path, leader)
-  return is_mine and tx:grant(leader, args.value) or wait
+  if not is_mine then return wait end
+  if tx:exists(zone) then tx:delete(zone) end
+  tx:create(zone, args.zone, { attached = true, parents = true })
+  return tx:grant(leader, args.value)
 end
-
 return zoned

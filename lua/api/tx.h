@@ -72,7 +72,8 @@
  *                          the grant. During a lock delay, it makes the call wait instead
  *     tx:release(grant)    deletes its nodes if they are held, and returns whether they were, and
  *                          the delay unless it is the default. A path stands for whoever holds it
- *     tx:revoke(grant)     the same for a grant that the recipe manages; always starts the delay
+ *     tx:revoke(grant [, {grace}])  the same for a grant that the recipe manages; always starts the
+ *                          delay. With `grace`, the holder is asked to stop and has that long
  *     tx:remaining(path)   how long the holder may rely on its time limit, or nil
  *     tx:overdraft(["data"])  the rest of the run may exceed a quota: core/tree/overdraft.h
  *     tx:delete_tree(path) it and all below, ephemeral nodes too; returns how many

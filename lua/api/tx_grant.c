@@ -21,7 +21,7 @@
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
 
-enum { AT_PATH = 2, AT_DATA, AT_OPTIONS, AT_GRANT = AT_PATH }; /* on the stack */
+enum { AT_PATH = 2, AT_DATA, AT_OPTIONS, AT_GRANT = AT_PATH, AT_GRACE }; /* on the stack */
 enum { DEFAULT_DELAY_MS = 5000, HOLD_MS_MIN = 100 };
 #define HOLD_MS_MAX INT64_C(2592000000) /* 30 days */
 /* The holder's timer may fire this late, and its clock may be slow by one part in DRIFT. */
@@ -297,7 +297,9 @@ static void revoke_node(lua_State *L, int index, const struct node *n)
 
     (void) n;
     tx_charge_writes(L, run, 1);
-    tx_raise_if(L, tx_revoke(run->tx, path, is_manager), index);
+    tx_raise_if(L,
+                tx_revoke(run->tx, path, is_manager, (uint64_t) lua_tointeger(L, AT_GRACE)),
+                index);
 }
 
 /* Pushes the grant's `path`, and returns its token. */
@@ -350,7 +352,8 @@ static bool end_nodes(lua_State *L, lua_Integer token, end_fn *end, uint64_t *de
 /* The argument is a grant, or the path of one node. Returns whether all nodes were held. */
 static bool end_grant(lua_State *L, end_fn *end, uint64_t *delay_ms)
 {
-    lua_settop(L, AT_GRANT);
+    lua_settop(L, AT_GRACE);
+    lua_pushvalue(L, AT_GRANT);
     if (lua_type(L, AT_GRANT) == LUA_TSTRING) return end_node(L, NULL, end, delay_ms);
     const lua_Integer token = read_grant(L);
 
@@ -373,10 +376,29 @@ int tx_object_release(lua_State *L)
     return 2;
 }
 
+/* A misspelled option must not take the grant away at once. */
+static int64_t read_grace(lua_State *L)
+{
+    if (lua_isnoneornil(L, AT_GRACE)) return 0;
+    bool is_valid = lua_istable(L, AT_GRACE);
+
+    for (lua_pushnil(L); is_valid && sandbox_next(L, AT_GRACE) != 0; lua_pop(L, 1))
+        is_valid = lua_type(L, -2) == LUA_TSTRING &&
+                   bytes_equal(text_at(L, -2), BYTES_LIT("grace"));
+    if (!is_valid)
+        fault_raise(L, ERR_BAD_OPTION,
+                    "tx:revoke: the only option is `grace`, as in { grace = 30000 }");
+    lua_getfield(L, AT_GRACE, "grace");
+    return take_ms(L, "grace", 0, HOLD_MS_MAX, 0);
+}
+
 int tx_object_revoke(lua_State *L)
 {
+    const int64_t grace_ms = read_grace(L);
     uint64_t delay_ms;
 
+    lua_settop(L, AT_GRANT);
+    lua_pushinteger(L, grace_ms);
     lua_pushboolean(L, end_grant(L, revoke_node, &delay_ms));
     return 1;
 }

@@ -12,7 +12,7 @@ shared.client.request_grant = nil
 --   lines      its nodes, as in core/client/protocol/guard_lines.h
 --   replaces   the lost grants of other clients that its coroutine had when it was acquired
 --   release    the name of the function that releases it
---   releasing, released
+--   releasing, released, is_stopping
 --   committed  its last transaction was sent, and it guards its coroutine until release()
 --   rejected   the servers have rejected the release of a commit, so release() sends it again
 --   in_block   use(), a leader loop or a worker loop is running a function under it
@@ -48,7 +48,10 @@ local function end_of(grant)
   local is_held <const>, session <const> = native.is_held(state.watch.raw or state.watch), grant.client:session()
   local _, err = state.watch:next(0)
   if err.code == "no_node" then return lose(grant, err.code, "its node was deleted, or its time limit has passed") end
-  if err.code ~= "timeout" and err.code ~= "closed" then return lose(grant, err.code, err.message) end
+  state.is_stopping = err.code == "stopping"
+  if err.code ~= "timeout" and err.code ~= "closed" and not state.is_stopping then
+    return lose(grant, err.code, err.message)
+  end
   if is_closing(grant.client) then return lose(grant, "closed", "the client was closed") end
   if err.code == "closed" then
     local is_deleted <const> = session ~= "over" and native.hold_state(grant.client.raw or grant.client, grant.token)
@@ -77,7 +80,13 @@ function base:held()
   return true
 end
 
---- Wait until a grant ends.
+--- Whether the work should stop: the grant has ended, or a recipe has asked its holder to release it.
+-- @function lock:stopping
+function base:stopping()
+  return end_of(self) ~= nil or states[self].is_stopping
+end
+
+--- Wait until a grant ends, or its holder is asked to stop: the err then has the code "stopping".
 -- @function lock:wait_lost
 -- @param timeout_ms  default: no limit
 -- @return the err that held() returns; or nil, err with code "timeout" if it is still held. In a
@@ -89,6 +98,9 @@ function base:wait_lost(timeout_ms, options)
   if ended then return report(self, ended) end
   local _, err = state.watch:next(timeout_ms, { scope = scope })
   if err.code == "timeout" or err.code == "cancelled" then return nil, err end
+  if err.code == "stopping" and not end_of(self) then
+    return failure("stopping", ("the holder of %s was asked to stop"):format(self.path))
+  end
   return report(self, end_of(self) or err)
 end
 

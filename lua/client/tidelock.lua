@@ -264,15 +264,16 @@ shared.acquire = acquire
 
 local lock <const> = grant_class("lock.release", "released")
 local LOCKS <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
-                                label = "string", guard = "table" }
+                                min_hold_ms = "integer", label = "string", guard = "table" }
 local LOCK <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
-                               reentrant = "boolean", timeout_ms = "integer", label = "string", guard = "table" }
+                               min_hold_ms = "integer", reentrant = "boolean", timeout_ms = "integer",
+                               label = "string", guard = "table" }
 local DELAY_MS_MAX <const> = 60000
 
 local function lock_args(given)
   if (given.delay_ms or 0) > DELAY_MS_MAX then error("delay_ms must be 0 to " .. DELAY_MS_MAX, 3) end
   return { delay = given.delay_ms, max_hold = given.max_hold_ms, reentrant = given.reentrant or nil,
-           label = given.label }
+           min_hold = given.min_hold_ms, label = given.label }
 end
 
 --- Take several locks in one transaction, without deadlock.
@@ -303,6 +304,7 @@ end
 --         be released as often
 -- @param options.max_hold_ms  the lock is lost this long after it was granted. held() turns false
 --         before another client can get it, even if no server is reachable
+-- @param options.min_hold_ms  the lock stays taken for this long from its grant, even if it is released
 -- @param options.label    a text that `tidelock locks` shows
 -- @param options.timeout_ms until a server has heard of it
 -- @param options.guard    tidelock.UNGUARDED: the wait has nothing to do with this coroutine's grants
@@ -350,13 +352,26 @@ end
 -- --- elections ---
 
 local leadership <const>, election <const> = grant_class("election.resign", "resigned"), {}
+local own_leadership <const> = grant_class(nil, "released")
+local ELECTION <const> = accepts { call = "string", args = "table" }
 election.__index = election
 
 --- An election, by its directory.
 -- @param path  created on first use
-function client:election(path)
+-- @param options.call  your own "recipe.function" in place of election.campaign
+-- @param options.args  its arguments besides `path` and `value`
+function client:election(path, options)
   check(path, "string", "path")
-  return setmetatable({ client = self, path = path }, election)
+  local given <const> = check_options(options, ELECTION)
+  return setmetatable({ client = self, path = path, call = given.call or "election.campaign", args = given.args or {},
+                        class = given.call and own_leadership or leadership }, election)
+end
+
+local function campaign_args(self, value)
+  local args <const> = {}
+  for name, argument in pairs(self.args) do args[name] = argument end
+  args.path, args.value = self.client:path(self.path), value or args.value
+  return args
 end
 
 --- Stand for election and wait to be elected.
@@ -366,7 +381,7 @@ end
 -- @return a leadership {path, token, value} with the methods of a lock, or false, err
 function election:campaign(value, options)
   check_optional(value, "string", "value")
-  return acquire(self.client, leadership, "election.campaign", self.path, { value = value },
+  return acquire(self.client, self.class, self.call, self.path, campaign_args(self, value),
                  check_options(options, ACQUIRE))
 end
 
@@ -390,7 +405,7 @@ end
 --- The leader loop: campaign, run the task, resign, and campaign again. It outlasts any outage, and
 -- reopens an expired session.
 -- @param value  as in campaign
--- @param task   function(term). It should return soon after term:held() turns false or the scope
+-- @param task   function(term). It should return soon after term:stopping() turns true or the scope
 --               ends. It returns false to stop the loop. After an error, the loop reports it,
 --               resigns, pauses and campaigns again
 -- @return true when the task has stopped the loop; or nil, err when the scope has ended or the
@@ -405,7 +420,7 @@ function election:while_leading(value, task, options)
     local term
     term, err = native.reopen_session(c.raw or c)
     if term then
-      term, err = grants.request_grant(c, leadership, "election.campaign", { path = c:path(self.path), value = value },
+      term, err = grants.request_grant(c, self.class, self.call, campaign_args(self, value),
                                        { scope = given.scope, guard = tidelock.UNGUARDED })
     end
     if not term then
@@ -488,6 +503,7 @@ end
 -- @return true, or nil, err
 -- @function leadership:resign
 leadership.resign = leadership.release
+own_leadership.proclaim, own_leadership.resign = leadership.proclaim, leadership.resign
 
 -- --- mirrors ---
 

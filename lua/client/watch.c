@@ -377,6 +377,12 @@ static void on_lock_end(void *ctx, int code)
     on_event(ctx, &(tl_event){ .kind = TL_EVENT_ENDED, .code = code });
 }
 
+/* The end of the lock replaces this code. */
+static void on_lock_stop(void *ctx)
+{
+    on_lock_end(ctx, TL_STOPPING);
+}
+
 /* The paths follow the deadline, which is a time of watch_clock(), or 0. */
 int watch_new_of_lock(lua_State *L)
 {
@@ -389,6 +395,7 @@ int watch_new_of_lock(lua_State *L)
     const int code = tl == NULL ? TL_CLOSED : tl_lock_watch(tl, &lock, on_lock_end, w, &w->grant);
 
     if (code != 0) on_lock_end(w, code);
+    else tl_lock_on_stop(w->grant, on_lock_stop, w);
     return 1;
 }
 

@@ -106,6 +106,7 @@ static void add_grant_record(struct fingerprint *p, struct bytes cell)
         node_lacks_data(&n))
         return;
     add_text(p, n.data);
+    add_number(p, n.life == NODE_TTL);
     end_record(p);
 }
 

@@ -153,6 +153,56 @@ test("a new leader deletes the records that a leader of 0.5.0 has left behind", 
   t:equal(#t:children("/tidelock/grants"), 1)
 end)
 
+-- --- a request to stop ---
+
+local function evictor(t)
+  t:put("evict", [[return { f = function(tx, args) return tx:revoke(args.grant, args.options) end,
+    again = function(tx, args) return tx:call("lock.acquire", args) end,
+    about = { again = { grant = {}, waits = true } } }]])
+  return function(grant, options) return t:start("evict.f", { grant = grant, options = options }) end
+end
+
+for _, name in ipairs { "grant_state.enter", "grant_state.seat", "lock.acquire", "election.campaign" } do
+  test(name .. " is lost after the earliest grace period, and the lock delay follows", function(t)
+    local revoke <const>, grant <const> = evictor(t), t:session():call(name, L)
+    local waiter <const> = t:session():start(name, L)
+    for _, grace in ipairs { 9000, 2000, 9000 } do t:equal(revoke(grant, { grace = grace }):value(), true) end
+    t:advance(1000)
+    revoke(grant.path, { grace = 2000 })
+    t:new_leader()
+    t:advance(900)
+    t:equal(t:stat(grant.path).czxid, grant.token)
+    is_granted_after(t, waiter, 5100)
+  end)
+end
+
+test("a holder that stops in time leaves no delay, and its successor keeps the lock", function(t)
+  local revoke <const>, ann <const> = evictor(t), t:session()
+  local grant <const>, waiter <const> = ann:call("lock.acquire", L), t:session():start("lock.acquire", L)
+  revoke(grant, { grace = 2000 })
+  release(ann, grant)
+  t:equal(t:children("/tidelock/grants"), {})
+  t:advance(3000)
+  t:equal(t:stat(grant.path).czxid, waiter:value().token)
+end)
+
+test("a reentrant call does not extend the grace period", function(t)
+  local revoke <const>, ann <const>, args <const> = evictor(t), t:session(), { path = "/l", reentrant = true }
+  revoke(ann:call("evict.again", args), { grace = 2000 })
+  t:advance(1500)
+  local grant <const> = ann:call("evict.again", args)
+  t:advance(600)
+  t:equal(t:stat(grant.path).ephemeralOwner, 0)
+end)
+
+test("a mistaken option of tx:revoke takes nothing away", function(t)
+  local revoke <const>, grant <const> = evictor(t), t:session():call("lock.acquire", L)
+  t:refused(revoke(grant, { grace_ms = 2000 }), "the only option is `grace`")
+  t:refused(revoke(grant, { grace = -1 }), "`grace` must be")
+  t:refused(revoke(grant, 2000), "the only option is `grace`")
+  t:equal(t:stat(grant.path).czxid, grant.token)
+end)
+
 -- --- min_hold ---
 
 local TAKERS <const> = {

@@ -278,7 +278,8 @@ class Core {
     else if (name === 'ephemeral_deleted' && isOurs) {
       this.fence.nodeDeleted(params[1], params[2])
       this.holdings.deleted(params[1], params[2], params[3])
-    } else this.subscriptions.notified(name, params)
+    } else if (name === 'grant_stopping' && isOurs) this.holdings.recall(params[1], params[2])
+    else this.subscriptions.notified(name, params)
   }
 
   /** Limits the time for which a request waits for a server, unless its session or its caller does. */

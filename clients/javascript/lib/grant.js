@@ -131,6 +131,7 @@ class Grant {
   get guarded () { return (this.#guarded ??= this.#client[guardedBy](this)) }
   get result () { return this.#result }
   get signal () { return this.#holding.signal }
+  get stopping () { return this.#holding.stopping }
 
   /** Redlock passes a signal where this package passes a grant. */
   get aborted () { return !this.held || this.signal.aborted }

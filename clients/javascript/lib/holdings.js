@@ -39,6 +39,7 @@ class Holding {
   /** Where the grant was acquired. It is set only if there is a telemetry hook. */
   origin = null
   #controller = null // created on demand, because aborting is expensive
+  #stopper = null // likewise
 
   constructor (session, path, paths, token) {
     this.session = session
@@ -56,21 +57,29 @@ class Holding {
     return this.#controller.signal
   }
 
-  /** Aborts the signal although the grant is still held. */
+  get stopping () {
+    if (this.isOver) this.stop(this.signal.reason)
+    return (this.#stopper ??= new AbortController()).signal
+  }
+
+  stop (reason) { outsideBlocks(() => (this.#stopper ??= new AbortController()).abort(reason)) }
+
+  /** Aborts both signals, even if the grant is still held. */
   interrupt (reason) {
     this.#controller ??= new AbortController()
     outsideBlocks(() => this.#controller.abort(reason))
+    if (this.#stopper || !this.isOver) this.stop(reason)
   }
 
   end (loss) {
     this.isOver = true
     this.loss = loss
     this.cancelDeadline?.()
-    if (this.#controller) this.#abort()
+    if (this.#controller || this.#stopper) this.#abort()
   }
 
   #abort () {
-    if (!this.#controller.signal.aborted) this.interrupt(this.loss ?? releasedError(this.path))
+    if (!this.#controller?.signal.aborted) this.interrupt(this.loss ?? releasedError(this.path))
   }
 }
 
@@ -139,6 +148,13 @@ class Holdings {
       if (byOwner && isOwn) this.end(holding, null)
       else if (byOwner) this.#vanished(holding, path)
       else this.end(holding, deletedError(path))
+    }
+  }
+
+  recall (path, token) {
+    for (const holding of [...this.#byNode.get(`${token}${path}`) ?? []]) {
+      holding.isRecalled = true
+      holding.stop(createError('cancelled', `the holder of ${path} was asked to stop`))
     }
   }
 

@@ -52,7 +52,7 @@ class Lifeline {
   close () { this.#link?.close(new Error('the second connection is no longer needed')) }
 
   notified (_link, name, params) {
-    if (name === 'session_ended' || name === 'ephemeral_deleted') this.#core.notified(name, params)
+    if (['session_ended', 'ephemeral_deleted', 'grant_stopping'].includes(name)) this.#core.notified(name, params)
   }
 
   closed () {

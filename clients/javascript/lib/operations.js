@@ -18,7 +18,7 @@ const OWN = { isOwn: true }
 
 const RECIPE_ERRORS = ['refused', 'script_failed', 'no_recipe', 'no_function']
 const CHANGES_NODES = new Set(['create', 'delete', 'delete_tree', 'multi'])
-const DURATIONS = new Set(['delay', 'healthTimeout', 'lease', 'maxHold'])
+const DURATIONS = new Set(['delay', 'healthTimeout', 'lease', 'maxHold', 'minHold'])
 
 function checkArguments (args) {
   if (!Array.isArray(args)) throw createError('bad_params', 'the arguments must be an array')

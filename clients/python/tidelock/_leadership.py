@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import contextlib
-from typing import Iterator, Optional
+from typing import Any, Dict, Iterator, Optional
 
 from . import _operations as ops
 from ._base import BaseGrant, Driver, describe_failure
@@ -12,14 +12,20 @@ from ._core.request import Pause
 from ._core.timers import clock
 from ._guards import Fence, enclosing
 from ._operations import Operation
-from .errors import Error
+from .errors import Error, make_error
 
+CAMPAIGN = "election.campaign"
 BRIEF_TERM_S = 0.5  # a task that returns sooner is followed by a pause of up to this length
 
 
 class Candidate:
-    def __init__(self, driver: Driver, path: str, value: Optional[str]) -> None:
-        self.driver, self.args = driver, {"path": path, "value": value}
+    def __init__(self, driver: Driver, path: str, value: Optional[str], call: str,
+                 args: Optional[Dict[str, Any]]) -> None:
+        if not isinstance(args, (dict, type(None))):
+            raise make_error("bad_params", f"`args` must be a dict, not {type(args).__name__}")
+        self.driver, self.call, self.args = driver, call, {**(args or {}), "path": path}
+        if value is not None:
+            self.args["value"] = value
         self.loop = Loop(driver.engine, "leader", path)
         self.brief_terms, self.next_at = 0, 0.0
 
@@ -31,14 +37,13 @@ class Candidate:
                 if clock() < self.next_at:
                     yield Pause(self.next_at)
                 self.loop.wait()
-                return (yield from ops.acquire("election.campaign", self.args, None,
-                                               opens_session=True))
+                return (yield from ops.acquire(self.call, self.args, None, opens_session=True))
             except Error as error:
                 if engine.closing:
                     return None
                 if not self.loop.survives(error) or not engine.options.session_ms:
                     raise
-                self.next_at = clock() + self.loop.failed("election.campaign", str(error))
+                self.next_at = clock() + self.loop.failed(self.call, str(error))
 
     @contextlib.contextmanager
     def serving(self, term: BaseGrant, owner: object) -> Iterator[None]:

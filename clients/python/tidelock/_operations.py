@@ -301,19 +301,21 @@ def _milliseconds(name: str, value: Optional[float]) -> Optional[int]:
 
 
 def lock_args(path: Optional[str], reentrant: bool, delay: Optional[float] = None,
-              max_hold: Optional[float] = None, label: Optional[str] = None) -> Dict[str, Any]:
+              max_hold: Optional[float] = None, label: Optional[str] = None,
+              min_hold: Optional[float] = None) -> Dict[str, Any]:
     if delay is not None and seconds("delay", delay) > DELAY_S_MAX:
         raise make_error("bad_params",
                          f"the lock delay must be 0 to {DELAY_S_MAX} seconds, not {delay!r}")
     return _given(path=path, reentrant=reentrant or None, delay=_milliseconds("delay", delay),
-                  max_hold=_milliseconds("max_hold", max_hold), label=label)
+                  max_hold=_milliseconds("max_hold", max_hold), label=label,
+                  min_hold=_milliseconds("min_hold", min_hold))
 
 
-def lock_all_args(paths: Iterable[str], delay: Optional[float],
-                  max_hold: Optional[float]) -> Dict[str, Any]:
+def lock_all_args(paths: Iterable[str], delay: Optional[float], max_hold: Optional[float],
+                  min_hold: Optional[float]) -> Dict[str, Any]:
     if isinstance(paths, (str, bytes)):
         raise make_error("bad_params", "`paths` must be a list of paths, not a single string")
-    return {"paths": list(paths), **lock_args(None, False, delay, max_hold)}
+    return {"paths": list(paths), **lock_args(None, False, delay, max_hold, None, min_hold)}
 
 
 def semaphore_args(path: str, limit: Optional[int], weight: int) -> Dict[str, Any]:

@@ -82,6 +82,7 @@ class _Slot:
         self.is_stopped = True
         if self.hold and not self.hold.ended:
             self.hold.is_recalled = True
+            self.owner.post(self.hold.signal_stop)
 
     def has_ended(self) -> bool:
         raise NotImplementedError

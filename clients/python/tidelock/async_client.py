@@ -9,6 +9,7 @@ from typing import (Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Cor
                     Iterable, List, Optional, TypeVar)
 
 from . import _operations as ops
+from . import _ticks
 from ._access import Credentials, File, Servers
 from ._async_partitions import TaskPartitions
 from ._base import BaseClient, Operations
@@ -17,7 +18,7 @@ from ._core.request import Close
 from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
 from ._guards import IMPLICIT, Guard
-from ._leadership import Candidate
+from ._leadership import CAMPAIGN, Candidate
 from ._loop_driver import LoopDriver
 from ._operations import Operation
 from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncPartition, AsyncReadLock,
@@ -183,15 +184,26 @@ class AsyncClient(BaseClient):
 
     def mutex(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
               delay: Optional[float] = None, max_hold: Optional[float] = None,
+              min_hold: Optional[float] = None,
               guard: Guard = IMPLICIT) -> AsyncMutex:
         """Returns a reusable lock, without acquiring it. The options are those of `lock`.
 
         With `reentrant`, the task that holds the lock, and no other, may acquire it again.
         """
-        return AsyncMutex(self, path, wait, reentrant, delay, max_hold, guard)
+        return AsyncMutex(self, path, wait, reentrant, delay, max_hold, guard, min_hold)
+
+    def once_per_tick(self, path: str, min_hold: float, *,
+                      max_hold: Optional[float] = None) -> _ticks.Decorator:
+        """Decorates a job that the schedulers of several replicas call, so that only one runs it.
+
+        A call is skipped, and returns None, while a run is in progress or has begun in the last
+        `min_hold` seconds. The job runs as the block of the lock at `path`.
+        """
+        return _ticks.awaiting(self, path, min_hold, max_hold)
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
              delay: Optional[float] = None, max_hold: Optional[float] = None,
+             min_hold: Optional[float] = None,
              label: Optional[str] = None, guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
         """Waits for an exclusive lock.
 
@@ -199,38 +211,42 @@ class AsyncClient(BaseClient):
         With it, all tasks of this client count as the same holder. `delay` is how long the lock
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
         the grant reports that before another client can acquire it. `tidelock locks` shows `label`.
+        The lock stays taken for `min_hold` seconds from its grant, even if it is released.
 
         A task that a block has started, but does not await, passes ``guard=UNGUARDED``. Otherwise
         a wait for that block's lock counts as a deadlock.
         """
-        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label, min_hold)
         return acquisition(self, AsyncGrant, self._waiting("lock.acquire", args, wait, guard))
 
     @must_be_awaited
     async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                        max_hold: Optional[float] = None, label: Optional[str] = None,
+                       min_hold: Optional[float] = None,
                        timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label, min_hold)
         hold = await self._run(self._trying("lock.acquire", args, timeout))
         return AsyncGrant(self, hold) if hold else None
 
     def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
                  delay: Optional[float] = None, max_hold: Optional[float] = None,
+                 min_hold: Optional[float] = None,
                  guard: Guard = IMPLICIT) -> Acquisition[AsyncGrant]:
         """Waits for up to 64 locks, and acquires them in one transaction, without deadlock.
 
         The grant is lost when any of them is. As a guard, it covers them all.
         """
-        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold, min_hold)
         return acquisition(self, AsyncGrant, self._waiting("lock.acquire_all", args, wait, guard))
 
     @must_be_awaited
     async def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                            max_hold: Optional[float] = None,
+                           min_hold: Optional[float] = None,
                            timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock_all`, but returns None unless all locks are free."""
-        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold, min_hold)
         hold = await self._run(self._trying("lock.acquire_all", args, timeout))
         return AsyncGrant(self, hold) if hold else None
 
@@ -292,15 +308,16 @@ class AsyncClient(BaseClient):
         hold = await self._run(self._trying("election.campaign", args, timeout))
         return AsyncTerm(self, hold) if hold else None
 
-    async def terms(self, path: str,
-                    value: Optional[str] = None) -> AsyncGenerator[AsyncLoopTerm, None]:
+    async def terms(self, path: str, value: Optional[str] = None, *, call: str = CAMPAIGN,
+                    args: Optional[Dict[str, Any]] = None) -> AsyncGenerator[AsyncLoopTerm, None]:
         """Yields each term that this client wins, until the client is closed.
 
         Each iteration resigns the previous term and campaigns again. If the session has expired,
-        it opens a new one, which then serves the whole client.
+        it opens a new one, which then serves the whole client. For an election of your own, `call`
+        names its function, which gets `args` besides `path` and `value`.
         """
         driver = self._current()
-        candidate = Candidate(driver, self._full(path), value)
+        candidate = Candidate(driver, self._full(path), value, call, args)
         try:
             while hold := await driver.run(candidate.campaign()):
                 term = AsyncLoopTerm(self, hold)
@@ -310,7 +327,8 @@ class AsyncClient(BaseClient):
             candidate.loop.end()
 
     async def while_leading(self, path: str, value: Optional[str],
-                            task: Callable[[AsyncTerm], Awaitable[object]]) -> None:
+                            task: Callable[[AsyncTerm], Awaitable[object]], *, call: str = CAMPAIGN,
+                            args: Optional[Dict[str, Any]] = None) -> None:
         """Awaits `task` for each term, as in `terms`. The loss of a term cancels the task.
 
         If it raises an exception, the loop reports that, resigns, pauses and campaigns again.
@@ -319,7 +337,7 @@ class AsyncClient(BaseClient):
         if not callable(task):
             raise make_error("bad_params", wrong_task)
         driver, caller, is_wrong = self._current(), asyncio.current_task(), False
-        candidate = Candidate(driver, self._full(path), value)
+        candidate = Candidate(driver, self._full(path), value, call, args)
         try:
             while not is_wrong and (hold := await driver.run(candidate.campaign())):
                 term = AsyncLoopTerm(self, hold)

@@ -45,6 +45,7 @@ class AsyncGrant(BaseGrant):
     def __init__(self, client: AsyncClient, hold: Hold) -> None:
         self.client, self._driver, self._hold = client._root(), client._current(), hold
         self._lost: Optional[asyncio.Event] = None
+        self._stopping: Optional[asyncio.Event] = None
         self._blocks: List[Tuple[_Block, Fence]] = []
 
     @property
@@ -65,15 +66,25 @@ class AsyncGrant(BaseGrant):
             self._lost.set()
         return self._lost
 
+    @property
+    def stopping(self) -> asyncio.Event:
+        """Like `lost`, but also set when the holder is asked to stop. It can then still write."""
+        if not self._stopping:
+            self._stopping = asyncio.Event()
+            self._hold.on_stop(self._stopping.set)
+        if not self.held:
+            self._stopping.set()
+        return self._stopping
+
     async def wait(self, timeout: Optional[float] = None) -> bool:
-        """Waits until the grant ends, or for `timeout` seconds. Returns whether it has ended."""
+        """Waits for `stopping`, or for `timeout` seconds. Returns whether that event is set."""
         limit = math.inf if timeout is None else ops.seconds("timeout", timeout)
-        ended = asyncio.ensure_future(self.lost.wait())
+        ended = asyncio.ensure_future(self.stopping.wait())
         try:
             await asyncio.wait([ended], timeout=None if limit == math.inf else limit)
         finally:
             ended.cancel()
-        return self.lost.is_set()
+        return self.stopping.is_set()
 
     def on_lost(self, callback: Callable[[Error], object]) -> None:
         """Schedules `callback`, which may be async, with the reason if the grant is or was lost."""
@@ -132,6 +143,7 @@ class AsyncGrant(BaseGrant):
         block, fence = self._blocks.pop()
         fence.remove()
         is_interrupted = block.end() and isinstance(error, asyncio.CancelledError)
+        block.is_interrupted = is_interrupted
         try:
             if self._is_nested(block):
                 lost = None if error else self._loss()
@@ -162,10 +174,14 @@ class _Block(Block):
         self.task: Any = self.owner
         self.earlier = getattr(self.task, "cancelling", lambda: 0)()
         self.cancellations = 0
+        self.is_interrupted = False  # the block has ended by these cancellations alone
         self.timer: Optional[asyncio.Handle] = None
 
-    def interrupt(self, error: Error) -> None:
-        """Cancels before the task's calls fail, because `wait_for` would prefer their errors."""
+    def interrupt(self, error: Optional[Error]) -> None:
+        """Cancels before the task's calls fail, because `wait_for` would prefer their errors.
+
+        Without an error, the grant is still held, so a second cancellation would spoil the cleanup.
+        """
         task, loop = self.task, self.driver.loop
         if not task or task.done() or loop.is_closed():
             return
@@ -176,6 +192,8 @@ class _Block(Block):
             _interruptions[task] += not self.cancellations
             self.cancellations += 1
             task.cancel()
+        if not error:
+            return
         is_safe = self.cancellations and error.name == "closed"
         self.timer = loop.call_later(CLOSING_CANCEL_AGAIN_S if is_safe else CANCEL_AGAIN_S,
                                      self.interrupt, error)
@@ -278,14 +296,24 @@ class AsyncTerm(AsyncGrant):
 
 
 class AsyncLoopTerm(AsyncTerm):
-    """A term from `AsyncClient.terms`. Its loss ends the block without an exception."""
+    """A term from `AsyncClient.terms`. Its loss ends the block without an exception.
+
+    So does a request to stop, which cancels the block once.
+    """
+
+    async def __aenter__(self) -> AsyncLoopTerm:
+        await super().__aenter__()
+        block, hold = self._blocks[-1][0], self._hold
+        hold.on_stop(lambda: None if hold.ended else block.interrupt(None))
+        return self
 
     async def __aexit__(self, kind: object,  # type: ignore[override]
                         error: Optional[BaseException], trace: object) -> bool:
-        self._hold.is_recalled = isinstance(error, asyncio.CancelledError)
+        block = self._blocks[-1][0]
+        self._hold.is_recalled |= isinstance(error, asyncio.CancelledError)
         if len(self._blocks) == 1:  # the rest of the loop's body is for cleanup
             remove_fences(self)
-        return self._ends_term(await self._leave(error) or error)
+        return self._ends_term(await self._leave(error) or error) or block.is_interrupted
 
 
 class AsyncPartition(AsyncGrant):

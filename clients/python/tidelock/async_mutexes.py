@@ -20,6 +20,14 @@ if TYPE_CHECKING:
 A = TypeVar("A", bound=Callable[..., Awaitable[Any]])
 
 
+def _check_async(function: Callable[..., object]) -> None:
+    if not inspect.iscoroutinefunction(function):
+        if is_generator_function(inspect.unwrap(function)):
+            raise _runs_later("a generator")
+        raise make_error("bad_params", "a function under a lock must be an async function: "
+                                       "use Client for a blocking function")
+
+
 class AsyncMutex(_BaseMutex[AsyncGrant]):
     """A reusable lock that tasks can share. It is an async context manager and a decorator."""
 
@@ -94,11 +102,7 @@ class AsyncMutex(_BaseMutex[AsyncGrant]):
                 await self.release()
 
     def __call__(self, function: A) -> A:
-        if not inspect.iscoroutinefunction(function):
-            if is_generator_function(inspect.unwrap(function)):
-                raise _runs_later("a generator")
-            raise make_error("bad_params", "a function under a lock must be an async function: "
-                                           "use Client for a blocking function")
+        _check_async(function)
 
         @functools.wraps(function)
         async def locked(*args: Any, **named: Any) -> Any:

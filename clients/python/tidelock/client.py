@@ -8,6 +8,7 @@ import time
 from typing import Any, Callable, Dict, Generator, Iterable, Iterator, List, Optional, TypeVar
 
 from . import _operations as ops
+from . import _ticks
 from ._access import Credentials, File, Servers
 from ._base import BaseClient, Operations
 from ._core.engine import Engine
@@ -15,7 +16,7 @@ from ._core.request import Close, Request
 from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
 from ._guards import IMPLICIT, Guard
-from ._leadership import Candidate
+from ._leadership import CAMPAIGN, Candidate
 from ._operations import Operation
 from ._partitions import ThreadPartitions
 from ._thread_driver import ThreadDriver
@@ -198,15 +199,26 @@ class Client(BaseClient):
 
     def mutex(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
               delay: Optional[float] = None, max_hold: Optional[float] = None,
+              min_hold: Optional[float] = None,
               guard: Guard = IMPLICIT) -> Mutex:
         """Returns a reusable lock, without acquiring it. The options are those of `lock`.
 
         With `reentrant`, the thread that holds the lock, and no other, may acquire it again.
         """
-        return Mutex(self, path, wait, reentrant, delay, max_hold, guard)
+        return Mutex(self, path, wait, reentrant, delay, max_hold, guard, min_hold)
+
+    def once_per_tick(self, path: str, min_hold: float, *,
+                      max_hold: Optional[float] = None) -> _ticks.Decorator:
+        """Decorates a job that the schedulers of several replicas call, so that only one runs it.
+
+        A call is skipped, and returns None, while a run is in progress or has begun in the last
+        `min_hold` seconds. The job runs as the block of the lock at `path`.
+        """
+        return _ticks.blocking(self, path, min_hold, max_hold)
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
              delay: Optional[float] = None, max_hold: Optional[float] = None,
+             min_hold: Optional[float] = None,
              label: Optional[str] = None, guard: Guard = IMPLICIT) -> Grant:
         """Waits for an exclusive lock.
 
@@ -214,36 +226,40 @@ class Client(BaseClient):
         With it, all threads of this client count as the same holder. `delay` is how long the lock
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
         the grant reports that before another client can acquire it. `tidelock locks` shows `label`.
+        The lock stays taken for `min_hold` seconds from its grant, even if it is released.
 
         A task that a block has started, but does not await, passes ``guard=UNGUARDED``. Otherwise
         a wait for that block's lock counts as a deadlock.
         """
-        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label, min_hold)
         return Grant(self, self._run(self._waiting("lock.acquire", args, wait, guard)))
 
     def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                  max_hold: Optional[float] = None, label: Optional[str] = None,
+                 min_hold: Optional[float] = None,
                  timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold, label, min_hold)
         hold = self._run(self._trying("lock.acquire", args, timeout))
         return Grant(self, hold) if hold else None
 
     def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
                  delay: Optional[float] = None, max_hold: Optional[float] = None,
+                 min_hold: Optional[float] = None,
                  guard: Guard = IMPLICIT) -> Grant:
         """Waits for up to 64 locks, and acquires them in one transaction, without deadlock.
 
         The grant is lost when any of them is. As a guard, it covers them all.
         """
-        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold, min_hold)
         return Grant(self, self._run(self._waiting("lock.acquire_all", args, wait, guard)))
 
     def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                      max_hold: Optional[float] = None,
+                     min_hold: Optional[float] = None,
                      timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock_all`, but returns None unless all locks are free."""
-        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold, min_hold)
         hold = self._run(self._trying("lock.acquire_all", args, timeout))
         return Grant(self, hold) if hold else None
 
@@ -301,14 +317,16 @@ class Client(BaseClient):
         hold = self._run(self._trying("election.campaign", args, timeout))
         return Term(self, hold) if hold else None
 
-    def terms(self, path: str, value: Optional[str] = None) -> Generator[LoopTerm, None, None]:
+    def terms(self, path: str, value: Optional[str] = None, *, call: str = CAMPAIGN,
+              args: Optional[Dict[str, Any]] = None) -> Generator[LoopTerm, None, None]:
         """Yields each term that this client wins, until the client is closed.
 
         Each iteration resigns the previous term and campaigns again. If the session has expired,
-        it opens a new one, which then serves the whole client.
+        it opens a new one, which then serves the whole client. For an election of your own, `call`
+        names its function, which gets `args` besides `path` and `value`.
         """
         driver = self._current()
-        candidate = Candidate(driver, self._full(path), value)
+        candidate = Candidate(driver, self._full(path), value, call, args)
         try:
             while hold := driver.run(candidate.campaign()):
                 term = LoopTerm(self, hold)
@@ -317,15 +335,15 @@ class Client(BaseClient):
         finally:
             candidate.loop.end()
 
-    def while_leading(self, path: str, value: Optional[str],
-                      task: Callable[[Term], object]) -> None:
-        """Calls `task` for each term, as in `terms`. It must return once ``term.lost`` is set.
+    def while_leading(self, path: str, value: Optional[str], task: Callable[[Term], object], *,
+                      call: str = CAMPAIGN, args: Optional[Dict[str, Any]] = None) -> None:
+        """Calls `task` for each term, as in `terms`. It must return once ``term.stopping`` is set.
 
         If it raises an exception, the loop reports that, resigns, pauses and campaigns again.
         """
         require_plain(task, "the task")
         driver, result = self._current(), None
-        candidate = Candidate(driver, self._full(path), value)
+        candidate = Candidate(driver, self._full(path), value, call, args)
         try:
             while hold := driver.run(candidate.campaign()):
                 term = LoopTerm(self, hold)

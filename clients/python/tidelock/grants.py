@@ -81,21 +81,29 @@ class Grant(BaseGrant):
     @property
     def lost(self) -> threading.Event:
         """An event that is set when the grant ends, by a loss or by its release."""
+        return self._event(0, self._hold.subscribe)
+
+    @property
+    def stopping(self) -> threading.Event:
+        """Like `lost`, but also set when the holder is asked to stop. It can then still write."""
+        return self._event(1, self._hold.on_stop)
+
+    def _event(self, key: int, subscribe: Callable[[Callable[[], None]], None]) -> threading.Event:
         event = threading.Event()
         if self._driver.forked:
             event.set()
             return event
-        if self._events.setdefault(0, event) is event:
-            self._driver.post(self._hold.subscribe, event.set)
+        if self._events.setdefault(key, event) is event:
+            self._driver.post(subscribe, event.set)
         if not self.held:
-            self._events[0].set()
-        return self._events[0]
+            self._events[key].set()
+        return self._events[key]
 
     def wait(self, timeout: Optional[float] = None) -> bool:
-        """Like ``lost.wait(timeout)``, but a `CancelScope` can interrupt it."""
+        """Like ``stopping.wait(timeout)``, but a `CancelScope` can interrupt it."""
         until = ops.deadline(timeout) or math.inf
         try:
-            return any(self.lost.wait(seconds) for seconds in wait_slices(until))
+            return any(self.stopping.wait(seconds) for seconds in wait_slices(until))
         except Cancelled:
             if self.error is None:
                 raise
@@ -234,7 +242,7 @@ class LoopTerm(Term):
     def __exit__(self, kind: object, error: Optional[BaseException],  # type: ignore[override]
                  trace: object) -> bool:
         self._scope.__exit__()
-        self._hold.is_recalled = isinstance(error, (Cancelled, KeyboardInterrupt))
+        self._hold.is_recalled |= isinstance(error, (Cancelled, KeyboardInterrupt))
         with contextlib.suppress(Error):
             self._leave(error)
         if not self._blocks:  # the rest of the loop's body is for cleanup
@@ -247,21 +255,12 @@ class LoopTerm(Term):
 class Partition(Grant):
     """A partition that `Client.run_partitions` has given to its task.
 
-    Attributes:
-        number: The partition, from 0.
-        stopping: An event that tells the task to return. Unless the grant was lost, the task's
-            writes succeed until it does.
+    `number` counts from 0. The event `stopping` tells the task to return.
     """
 
     def __init__(self, client: Client, hold: Hold, number: int) -> None:
         super().__init__(client, hold)
-        self.number, self.stopping = number, threading.Event()
-        self._driver.post(hold.subscribe, self.stopping.set)
-
-    def wait(self, timeout: Optional[float] = None) -> bool:
-        """Like ``stopping.wait(timeout)``, but a `CancelScope` can interrupt it."""
-        until = ops.deadline(timeout) or math.inf
-        return not self.held or any(self.stopping.wait(seconds) for seconds in wait_slices(until))
+        self.number = number
 
 
 class Claim(Grant, BaseClaim):

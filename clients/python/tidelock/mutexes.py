@@ -62,14 +62,16 @@ class _BaseMutex(Generic[G]):
     """Each thread or task has its own grants, so a former holder cannot release its successor's."""
 
     def __init__(self, client: Any, path: str, wait: Optional[float], reentrant: bool,
-                 delay: Optional[float], max_hold: Optional[float], guard: Guard) -> None:
+                 delay: Optional[float], max_hold: Optional[float], guard: Guard,
+                 min_hold: Optional[float] = None) -> None:
         ops.check_path(path)
-        ops.lock_args(path, reentrant, delay, max_hold)
+        ops.lock_args(path, reentrant, delay, max_hold, None, min_hold)
         if wait is not None:
             ops.seconds("wait", wait)
         self._client, self.path, self._wait, self._reentrant = client, path, wait, reentrant
         self._full_path = client.full_path(path)
-        self._options: Dict[str, Any] = {"delay": delay, "max_hold": max_hold, "guard": guard}
+        self._options: Dict[str, Any] = {"delay": delay, "max_hold": max_hold,
+                                         "min_hold": min_hold, "guard": guard}
         self._uses: List[_Use[G]] = []  # that have not been released
         self._entered: List[_Use[G]] = []  # of the running blocks
         self._plain: Dict[G, Block] = {}  # makes `close` wait for the release after an `acquire`
@@ -187,6 +189,12 @@ class _BaseMutex(Generic[G]):
         return grant
 
 
+def _check_plain(function: object) -> None:
+    if is_generator_function(function):
+        raise _runs_later("a generator")
+    require_plain(function, "a function under a lock")
+
+
 class Mutex(_BaseMutex[Grant]):
     """A reusable lock that threads can share. It is a context manager and a decorator."""
 
@@ -252,9 +260,7 @@ class Mutex(_BaseMutex[Grant]):
                 self.release()
 
     def __call__(self, function: F) -> F:
-        if is_generator_function(function):
-            raise _runs_later("a generator")
-        require_plain(function, "a function under a lock")
+        _check_plain(function)
 
         @functools.wraps(function)
         def locked(*args: Any, **named: Any) -> Any:

@@ -9,6 +9,7 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
+#include "core/client/protocol/grant_stop.h"
 #include "core/client/protocol/inside.h"
 
 enum { CHECK_DELAY_MS = 10 };
@@ -23,6 +24,7 @@ struct client_grant {
     struct client_grant *twin; /* the same watch in the core's helper, or NULL */
     bool releasing;
     client_grant_fn fn;
+    void (*on_stop)(void *ctx); /* NULL once it was called */
     void *ctx;
     size_t path_len;
     uint8_t path[];
@@ -55,6 +57,20 @@ static void report(struct client_grant *g, int code)
 {
     stop(g);
     g->fn(g->ctx, code);
+}
+
+static void report_stop(void *grant)
+{
+    struct client_grant *g = grant;
+    void (*fn)(void *ctx) = g->on_stop;
+
+    g->on_stop = NULL;
+    if (fn != NULL) fn(g->ctx);
+}
+
+void client_grant_on_stop(struct client_grant *g, void (*fn)(void *ctx))
+{
+    g->on_stop = fn;
 }
 
 /* After ERR_NOT_ATTACHED the client attaches the session again, which repeats the check. */
@@ -175,6 +191,7 @@ static void share(struct client_grant *g)
 {
     g->twin = client_core_grant_watch(g->core->auxiliary.helper, g->core->now_ms,
                                       path_of(g), g->token, on_twin_end, g);
+    g->twin->on_stop = report_stop;
 }
 
 void grants_share(struct client_core *c)
@@ -196,7 +213,7 @@ void grants_unshare(struct client_core *c)
 /* --- by token --- */
 
 static struct client_grant *find(const struct client_core *c, struct bytes path,
-                                 uint64_t token)
+                                 uint64_t token, bool with_on_stop)
 {
     if (c->grants_by_token.count == 0) return NULL;
     struct table_link *at = table_chain(&c->grants_by_token, hash_u64(token, 0));
@@ -204,6 +221,7 @@ static struct client_grant *find(const struct client_core *c, struct bytes path,
     for (; at != NULL; at = at->next) {
         struct client_grant *g = CONTAINER_OF(at, struct client_grant, by_token);
 
+        if (with_on_stop && g->on_stop == NULL) continue;
         if (g->token == token && bytes_equal(path_of(g), path)) return g;
     }
     return NULL;
@@ -219,9 +237,20 @@ void grants_deleted_came(struct client_core *c, const msgpack_object *params)
     if (c->on_deleted != NULL)
         c->on_deleted(c->deleted_ctx, rpc_bytes(&at[1]), rpc_uint(&at[2], 0),
                       rpc_is_true(&at[3]));
-    while ((g = find(c, rpc_bytes(&at[1]), rpc_uint(&at[2], 0))) != NULL) {
+    while ((g = find(c, rpc_bytes(&at[1]), rpc_uint(&at[2], 0), false)) != NULL) {
         report(g, rpc_is_true(&at[3]) ? 0 : ERR_NO_NODE);
     }
+}
+
+/* [session, path, token] */
+void grants_stopping_came(struct client_core *c, const msgpack_object *params)
+{
+    const msgpack_object *at = params->via.array.ptr;
+    struct client_grant *g;
+
+    if (params->via.array.size < 3 || rpc_uint(&at[0], 0) != c->session) return;
+    while ((g = find(c, rpc_bytes(&at[1]), rpc_uint(&at[2], 0), true)) != NULL)
+        report_stop(g);
 }
 
 void client_core_grant_releasing(struct client_core *c, struct bytes path, uint64_t token)

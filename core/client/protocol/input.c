@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "core/client/protocol/grant_stop.h"
 #include "core/client/protocol/inside.h"
 #include "core/rpc/small.h"
 
@@ -117,6 +118,7 @@ static int notification_take(struct client_core *c, uint64_t now_ms,
     if (bytes_equal(m->method_name, BYTES_LIT("ephemeral_deleted"))) {
         grants_deleted_came(c, m->params);
     }
+    if (bytes_equal(m->method_name, BYTES_LIT("grant_stopping"))) grants_stopping_came(c, m->params);
     if (bytes_equal(m->method_name, BYTES_LIT("members"))) {
         if (m->params->via.array.size > 0) members_came(c, &m->params->via.array.ptr[0]);
     }

@@ -7,6 +7,7 @@
 #include "core/server/clients/conn.h"
 #include "core/server/net/counters.h"
 #include "core/session/session.h"
+#include "core/tree/grant_record.h"
 
 static uint64_t hash_of(uint64_t session)
 {
@@ -232,11 +233,15 @@ bool attached_report_deletes(struct conn *c, uint64_t session)
 }
 
 /* The end of a session is reported once, and not for each of its nodes. */
+static bool is_subscribed(const struct attachment *a)
+{
+    return a != NULL && a->reports_deletes && !a->ended && conn_hears(a->conn);
+}
+
 static void report_delete(const struct attachment *a, const struct txn *t,
                           const struct deleted_ephemeral *node)
 {
-    if (a == NULL || !a->reports_deletes || a->ended || !conn_hears(a->conn)) return;
-    a->conn->wire->deleted(a->conn, node, t->session == node->owner);
+    if (is_subscribed(a)) a->conn->wire->deleted(a->conn, node, t->session == node->owner);
 }
 
 static void report_deletes(struct service *s, const struct txn *t)
@@ -251,7 +256,36 @@ static void report_deletes(struct service *s, const struct txn *t)
     }
 }
 
-void attached_txn(struct service *s, const struct txn *t)
+static void report_stop(struct service *s, const struct op *op)
+{
+    const struct node record = { .data = op->data };
+    struct bytes path;
+    struct node n;
+
+    if (!grant_record_holder(driver_view(s->driver), op->path, &record, &path, &n)) return;
+    const struct deleted_ephemeral node = { n.owner, n.czxid, path };
+
+    for (int auxiliary = 0; auxiliary < 2; auxiliary++) {
+        const struct attachment *a = find_as(s, n.owner, auxiliary);
+
+        if (is_subscribed(a)) a->conn->wire->stopping(a->conn, &node);
+    }
+}
+
+/* G3 of core/tree/grant_record.h. */
+static void report_stops(struct service *s, const struct txn *t, uint64_t zxid)
+{
+    const struct tree_tally *tally = &driver_queries(s->driver)->machine->tally;
+    struct op op;
+
+    if (tally->deadline_zxid < zxid || tally->internal_zxid < zxid) return;
+    for (struct reader left = reader_of(t->ops); reader_left(&left) > 0;) {
+        CHECK(op_decode_valid(&left, &op) == 0);
+        if (op.kind == OP_CREATE && op.life == NODE_TTL) report_stop(s, &op);
+    }
+}
+
+void attached_txn(struct service *s, const struct txn *t, uint64_t zxid)
 {
     if (s->attached.sessions.count == 0) return;
     if (t->session != 0 && t->seq == 0) {
@@ -259,4 +293,5 @@ void attached_txn(struct service *s, const struct txn *t)
         report_end(s, t, find_as(s, t->session, true));
     }
     report_deletes(s, t);
+    report_stops(s, t, zxid);
 }

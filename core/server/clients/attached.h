@@ -53,7 +53,7 @@ void attached_count_close(struct conn *c, uint64_t session, bool begins);
  * response, and no notification, reports the end of the session. */
 bool attached_is_closing(const struct conn *c, uint64_t session);
 /* Notifies the connections whose session this applied transaction ends, or whose nodes it
- * deletes. */
-void attached_txn(struct service *s, const struct txn *t);
+ * deletes or revokes. */
+void attached_txn(struct service *s, const struct txn *t, uint64_t zxid);
 
 #endif

@@ -116,6 +116,8 @@ struct client_protocol {
     /* (opt) Reports that a node of an attached session was deleted. See
      * attached_report_deletes(). */
     void (*deleted)(struct conn *c, const struct deleted_ephemeral *node, bool by_owner);
+    /* Required with `deleted`. Reports that the holder of such a node was asked to stop. */
+    void (*stopping)(struct conn *c, const struct deleted_ephemeral *node);
     /* (opt) Recalls a lease (mirror_leases.h). It is required if the protocol builds jobs of
      * kind JOB_LEASES. */
     void (*recall)(struct conn *c, uint64_t watch, uint64_t number);

@@ -45,7 +45,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
     struct service *s = ctx;
 
     s->is_repeating = (t->flags & TXN_REPEATED) != 0;
-    attached_txn(s, t);
+    attached_txn(s, t, zxid);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
         const struct protocol_listener *listener = &s->protocol_listeners[i];
 

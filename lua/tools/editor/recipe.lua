@@ -214,8 +214,9 @@ function tx:release(grant) end
 
 --- Ends a grant of this recipe against its holder's will, and starts its lock delay.
 ---@param grant tidelock.Grant|string
+---@param options? { grace: integer? } ask the holder to stop, and give it this many milliseconds
 ---@return boolean
-function tx:revoke(grant) end
+function tx:revoke(grant, options) end
 
 --- The milliseconds that a holder can rely on its time limit.
 ---@param path string

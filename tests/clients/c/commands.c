@@ -146,7 +146,7 @@ static bool lead(void *ctx, const tl_lock *term, tl_lock_watcher *watcher)
 
     out = item_begin(s, "deposed", 3);
     put_text(out, s->key);
-    put_text(out, loss_name(code));
+    put_text(out, code == TL_STOPPING ? NULL : loss_name(code));
     item_end();
     return true;
 }
@@ -154,9 +154,17 @@ static bool lead(void *ctx, const tl_lock *term, tl_lock_watcher *watcher)
 static void *leader_loop(void *arg)
 {
     struct stream *s = arg;
+    const tl_pair pairs[] = { { .name = "path", .text = s->key },
+                              { .name = "value", .text = s->value },
+                              { .name = "zone", .text = "far" } };
+    size_t len;
+    void *args = tl_map(pairs, 3, &len);
 
     tl_scope_use(&s->scope);
-    stream_end(s, tl_while_leading(client, s->key, s->value, lead, s));
+    stream_end(s, s->function[0] != '\0'
+                      ? tl_while_leading_with(client, s->function, args, len, lead, s)
+                      : tl_while_leading(client, s->key, s->value, lead, s));
+    tl_free(args);
     return NULL;
 }
 
@@ -165,6 +173,8 @@ static int run_while_leading(struct command *m)
     struct stream *s = stream_add(text(m, 0));
 
     s->value = strdup(text(m, 1));
+    if (m->args[2].type == MSGPACK_OBJECT_STR)
+        snprintf(s->function, sizeof s->function, "%s", text(m, 2));
     tl_scope_init(&s->scope, 0);
     if (pthread_create(&s->thread, NULL, leader_loop, s) != 0) abort();
     return 0;
@@ -388,7 +398,8 @@ static int acquire_all(struct command *m, struct grant *g)
                                   .wait_ms = wait_of(member_of(options, "wait_ms")),
                                   .flags = option(options, "try") * TL_TRY,
                                   .delay_ms = TL_NO_DELAY,
-                                  .max_hold_ms = option(options, "max_hold_ms") };
+                                  .max_hold_ms = option(options, "max_hold_ms"),
+                                  .min_hold_ms = option(options, "min_hold_ms") };
     const char *paths[LOCKS_MAX] = { text(m, 1) };
 
     g->count = list.type == MSGPACK_OBJECT_ARRAY ? LOCKS_MAX : 1;
@@ -451,7 +462,8 @@ static int acquire(struct command *m, struct grant *g, char **item, size_t *len)
         option(options, "try") * TL_TRY | option(options, "reentrant") * TL_REENTRANT;
 
     if (strchr(kind, '.') != NULL) return acquire_any(m, g);
-    if (strcmp(kind, "locks") == 0 || option(options, "max_hold_ms") != 0)
+    if (strcmp(kind, "locks") == 0 || option(options, "max_hold_ms") != 0 ||
+        option(options, "min_hold_ms") != 0)
         return acquire_all(m, g);
     if (strcmp(kind, "lock") == 0) {
         g->release = tl_lock_release;
@@ -573,6 +585,13 @@ static int run_held(struct command *m)
 
     put_flag(&m->out, tl_lock_held(g->watcher) && !g->released);
     return 0;
+}
+
+static int run_stopping(struct command *m)
+{
+    const int code = tl_lock_wait(grant_find(text(m, 0))->watcher, 0);
+
+    return code == TL_STOPPING ? 0 : TL_NO_NODE;
 }
 
 static int run_lost(struct command *m)
@@ -763,6 +782,7 @@ static const struct {
     COMMAND(members),
     COMMAND(watch),
     COMMAND(follow),
+    COMMAND(stopping),
     COMMAND(while_leading),
     COMMAND(next),
     COMMAND(stop),

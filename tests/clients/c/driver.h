@@ -103,7 +103,8 @@ struct stream {
     tl_config *config;
     tl_registration *registration;
     tl_registry_follower *follower;
-    char *value; /* of a leader loop, which has a thread and a scope */
+    char *value;        /* of a leader loop, which has a thread and a scope */
+    char function[128]; /* of its own election, or empty */
     pthread_t thread;
     tl_scope scope;
 };

@@ -356,6 +356,7 @@ public final class Driver {
         switch (name) {
             case "delete" -> c.delete(path);
             case "release" -> grants.get(path).release();
+            case "stopping" -> grants.get(path).stopping().join();
             case "done" -> claim(path).done();
             case "extend" -> claim(path).extend();
             case "heartbeat" -> ((ServiceRegistry.Membership) grants.get(path)).heartbeat();
@@ -369,7 +370,7 @@ public final class Driver {
                     c.registry(path).register((String) map(second).get("id"), (String) map(second).get("data"))));
             case "register_update" -> update((Registration) streams.get(path).subscription(), second, third);
             case "mirror_close" -> mirror.close();
-            case "while_leading" -> whileLeading(c, path, (String) second);
+            case "while_leading" -> whileLeading(c, path, (String) second, (String) third);
             case "stop" -> streams.get(path).subscription().close();
             default -> throw new Failure("unknown_order");
         }
@@ -453,6 +454,7 @@ public final class Driver {
         boolean reentrant = Boolean.TRUE.equals(options.get("reentrant"));
         var shared = reentrant ? c.readWriteLock(path).reentrant() : c.readWriteLock(path);
         var mutex = reentrant ? c.mutex(path).reentrant() : c.mutex(path);
+        mutex = options.get("min_hold_ms") == null ? mutex : mutex.minHold(ms(options.get("min_hold_ms")));
         var lock = options.get("max_hold_ms") == null ? mutex : mutex.maxHold(ms(options.get("max_hold_ms")));
         return switch (kind) {
             case "lock" -> options.get("delay_ms") == null ? lock : lock.delay(ms(options.get("delay_ms")));
@@ -528,9 +530,10 @@ public final class Driver {
                 "last_error", status.lastError(), "loops", loops);
     }
 
-    private void whileLeading(Tidelock c, String path, String value) {
+    private void whileLeading(Tidelock c, String path, String value, String call) {
         var items = new LinkedBlockingQueue<>();
-        addStream(path, items, c.whileLeading(path, value, term -> {
+        var election = call == null ? c.election(path) : c.election(path).using(call, Map.of("zone", "far"));
+        addStream(path, items, election.whileLeading(value, term -> {
             grants.put(path, term);
             items.add(List.of("elected", path, term.token));
             try {

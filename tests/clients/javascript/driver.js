@@ -109,7 +109,7 @@ function keep (key, grant) {
   return grant.data ? [grant.path, grant.token, grant.data] : [grant.path, grant.token]
 }
 
-const lockTimes = o => ({ delay: given(o.delay_ms), maxHold: given(o.max_hold_ms) })
+const lockTimes = o => ({ delay: given(o.delay_ms), maxHold: given(o.max_hold_ms), minHold: given(o.min_hold_ms) })
 
 const acquirers = {
   lock: (path, o, limits) => client.lock(path, { ...limits, reentrant: given(o.reentrant), ...lockTimes(o) }),
@@ -218,6 +218,11 @@ const commands = {
     return grant.signal.aborted ? grant.loss?.code : null
   },
 
+  async stopping (_, key) {
+    const { stopping } = grants.get(key)
+    if (!stopping.aborted) await once(stopping, 'abort')
+  },
+
   async queue_add (limits, path, data, priority) {
     await client.queue(path).add(data, { ...limits, priority: given(priority) })
   },
@@ -260,14 +265,14 @@ const commands = {
       }
     })
   },
-  while_leading (_, path, value) {
+  while_leading (_, path, value, call) {
     const stream = openStream(path)
     stream.run(signal => client.whileLeading(path, value, async term => {
       grants.set(path, term)
       stream.put(['elected', path, term.token])
       if (!term.signal.aborted) await once(term.signal, 'abort')
       stream.put(['deposed', path, term.loss?.code])
-    }, { signal }))
+    }, { signal, ...(call && { call, args: { zone: 'far' } }) }))
   },
   next: (_, key, wait) => streams.get(key).next(wait),
   stop: (_, key) => streams.get(key).stop()

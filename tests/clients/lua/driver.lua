@@ -297,7 +297,13 @@ function commands.held(_, key)
 end
 
 local function loss_name(err)
-  return err and not err.message:find("was released") and err.code ~= "cancelled" and err.code or nil
+  if not err or err.code == "cancelled" or err.code == "stopping" then return nil end
+  return not err.message:find("was released") and err.code or nil
+end
+
+function commands.stopping(_, key)
+  grants[key]:wait_lost()
+  assert(grants[key]:stopping())
 end
 
 function commands.lost(_, key, wait_ms)
@@ -501,9 +507,9 @@ function commands.follow_members(_, path)
   end)
 end
 
-function commands.while_leading(_, path, value)
+function commands.while_leading(_, path, value, call)
   start_stream(path, function(emit, options)
-    must(c:election(path):while_leading(value, function(term)
+    must(c:election(path, call and { call = call, args = { zone = "far" } }):while_leading(value, function(term)
       grants[path] = term
       emit("elected", path, term.token)
       emit("deposed", path, loss_name((term:wait_lost(nil, options))))

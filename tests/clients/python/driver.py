@@ -369,7 +369,7 @@ class Commands:
 
     async def acquire(self, kind, path, options):
         key, wait = options.pop("as", path), seconds(options.pop("wait_ms", None))
-        for name in ("delay", "max_hold", "lease", "health_timeout"):
+        for name in ("delay", "max_hold", "min_hold", "lease", "health_timeout"):
             if name + "_ms" in options:
                 options[name] = seconds(options.pop(name + "_ms"))
         if kind == "upgrade":
@@ -429,6 +429,9 @@ class Commands:
             with contextlib.suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(grant.lost.wait(), seconds(ms))
         return grant.error.name if grant.lost.is_set() and grant.error else None
+
+    async def stopping(self, key):
+        await invoke(self.grants[key].stopping.wait)
 
     async def queue_add(self, path, data, priority):
         await invoke(self.client.queue(path).add, data, priority=priority)
@@ -501,7 +504,8 @@ class Commands:
 
         stream.task, self.streams[path] = asyncio.ensure_future(read()), stream
 
-    async def while_leading(self, path, value):
+    async def while_leading(self, path, value, call=None):
+        own = {"call": call, "args": {"zone": "far"}} if call else {}
         stream = self.streams[path] = Stream()
 
         @contextlib.contextmanager
@@ -523,7 +527,7 @@ class Commands:
         async def loop():
             with contextlib.suppress(tidelock.Cancelled):
                 await invoke(self.client.while_leading, path, value,
-                             lead_blocking if BLOCKING else lead)
+                             lead_blocking if BLOCKING else lead, **own)
 
         stream.task = asyncio.ensure_future(loop())
 

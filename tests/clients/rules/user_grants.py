@@ -47,6 +47,15 @@ function gate.undeclared(tx, args)
            token = tx.zxid }
 end
 
+gate.about.evict = { args = { path = "path", grace = "natural" } }
+function gate.evict(tx, args) return tx:revoke(args.path, { grace = args.grace }) end
+
+gate.about.campaign = { grant = {}, waits = true,
+                        args = { path = "path", zone = "name", value = "string" } }
+function gate.campaign(tx, args)
+  return tx:grant(args.path .. "/left", args.value .. " " .. args.zone)
+end
+
 return gate
 """
 FUNCTIONS = ("enter", "enter_both")
@@ -190,8 +199,8 @@ def a_grant_is_given_back_even_if_its_release_function_fails(s: Context) -> None
 
 @rule
 def an_undeclared_grant_needs_a_release_function(s: Context) -> None:
-    """Without one, `acquire` fails with `bad_params`, says how to declare a grant, and writes nothing:
-    send the option `grant`."""
+    """Without one, `acquire` fails with `bad_params`, says how to declare a grant, and writes
+    nothing: send the option `grant`."""
     install(s)
     s.driver.do(*acquire(s, "undeclared", release=function_of(s, "exit")))
     s.driver.do("release", s.at("undeclared"))
@@ -199,3 +208,58 @@ def an_undeclared_grant_needs_a_release_function(s: Context) -> None:
     assert "declar" in s.driver.fails("bad_params", *acquire(s, "undeclared")).text
     same(nodes(s, "undeclared"), [], "the nodes after the rejected call")
     s.driver.fails("bad_params", "acquire", "counter.add", "key", {"args": {"path": s.at("c")}})
+
+
+def evict(s: Context, node: str, grace: int = 3600000) -> None:
+    same(s.call(function_of(s, "evict"), node, grace=grace), True, "the result of tx:revoke")
+
+
+@rule
+def a_holder_that_is_asked_to_stop_can_still_write(s: Context) -> None:
+    """On `grant_stopping`, raise the stop signal and keep the grant. The server repeats that
+    notification for each `grant.watch`, so a reconnection misses no request."""
+    install(s)
+    for is_missed in (False, True):
+        s.driver.do(*acquire(s, "enter"))
+        stopping = s.driver.begin("stopping", s.at("enter"))
+        if is_missed:
+            with s.proxy.outage():
+                evict(s, "enter/left")
+        else:
+            s.wait_for_grant_watches(1)
+            evict(s, "enter/left")
+        s.driver.result(stopping)
+        same(s.driver.do("held", s.at("enter")), True, "`held` after the request")
+        s.driver.do("set", s.path, b"", None, s.at("enter"))
+        if is_missed:
+            evict(s, "enter/left", 1)
+            wait_for(lambda: not s.driver.do("held", s.at("enter")), "the grace period ends")
+        s.driver.do("release", s.at("enter"))
+        same(nodes(s, "enter"), [], "the nodes after the release")
+
+
+@rule
+def a_leader_loop_runs_any_election_and_steps_down_on_request(s: Context) -> None:
+    """Interrupt the task, release the term with its declared function, and campaign again."""
+    install(s)
+    s.driver.do("while_leading", s.at("term"), "me", function_of(s, "campaign"))
+    first = s.next(s.at("term"))[2]
+    same(s.other.insist("get", s.at("term/left"))["data"], b"me far", "the campaign's arguments")
+    evict(s, "term/left")
+    same(s.next(s.at("term")), ["deposed", s.at("term"), None], "the end of the term")
+    kind, _, token = s.next(s.at("term"))
+    assert kind == "elected" and token > first, "the loop has not won another term"
+    s.driver.do("stop", s.at("term"))
+    wait_for(lambda: not nodes(s, "term"), "the stopped loop resigns")
+
+
+@rule
+def a_lock_with_a_minimum_hold_time_stays_taken(s: Context) -> None:
+    """Pass the option as `min_hold`, in milliseconds."""
+    s.connect()
+    command = ["acquire", "lock", s.at("tick"), {"try": True, "min_hold_ms": 3600000}]
+    assert s.driver.do(*command), "a try of a free lock failed"
+    s.driver.do("release", s.at("tick"))
+    same(s.driver.do(*command), None, "the result of a try after the release")
+    ttl = s.other.insist("get", s.at("tick/holder"))["stat"]["ttl"]
+    assert 0 < ttl <= 3700000, "the lock stays taken for %d ms" % ttl

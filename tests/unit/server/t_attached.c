@@ -15,7 +15,7 @@ static struct conn *connect_with_ended_sessions(uint32_t count)
     list_init(&c->auxiliaries);
     for (uint32_t i = 0; i < count; i++) {
         OK(attached_add(c, ++last_session, 1));
-        attached_txn(&service, &(struct txn){ .session = last_session });
+        attached_txn(&service, &(struct txn){ .session = last_session }, 1);
     }
     return c;
 }

@@ -5,7 +5,7 @@ const { Grant, acquire, describeFailure } = require('../grant')
 const { UNGUARDED, enclosingGrants } = require('../guards')
 const { Loop } = require('../loop')
 const { OWN, call, checkOptions, query, splitOptions } = require('../operations')
-const { getCore, interrupt, reference, runBlock } = require('../symbols')
+const { getCore, holding, interrupt, reference, runBlock } = require('../symbols')
 const { checkSignal, onAbort } = require('../time')
 const { follow } = require('../watch')
 
@@ -21,15 +21,15 @@ async function lead (client, path, value, allOptions) {
 }
 
 /** Campaigns until it has a term, through expired sessions and outages. */
-async function winTerm (client, loop, value, signal) {
+async function winTerm (client, loop, { name, args }, signal) {
   while (true) {
     try {
       loop.wait()
       await client[getCore]().openSession({ signal, timeout: Infinity })
-      return await lead(client, loop.status.path, value, { signal, guard: UNGUARDED })
+      return await acquire(client, name, args, { signal, guard: UNGUARDED }, { Class: Term })
     } catch (error) {
       if (signal?.aborted || !(loop.survives(error) || error.code === 'no_node')) throw error
-      await loop.backOff('election.campaign', error, signal)
+      await loop.backOff(name, error, signal)
     }
   }
 }
@@ -37,6 +37,7 @@ async function winTerm (client, loop, value, signal) {
 /** A stop interrupts the work, but the term is kept until the work has returned, so that no successor overlaps. */
 async function serveTerm (term, work, signal) {
   const unsubscribe = onAbort(signal, reason => term[interrupt](reason))
+  onAbort(term.stopping, reason => term.held && term[interrupt](reason))
   let result
   try {
     await term[runBlock](async () => { result = signal?.aborted ? undefined : await work(term) })
@@ -49,21 +50,25 @@ async function serveTerm (term, work, signal) {
 }
 
 async function whileLeading (client, path, value, work, options) {
-  const { signal } = checkOptions(options)
+  const { signal, call: name = 'election.campaign', args = {} } = checkOptions(options)
+  const campaign = { name, args: { ...(value !== undefined && { value }), ...args, path: client.fullPath(path) } }
   if (!signal?.aborted) checkSignal(signal)
   const core = client[getCore]()
   const isCausedByStop = error => signal?.aborted && [error, error?.cause].includes(signal.reason)
+  const wasAsked = term => term?.[holding].isRecalled && !signal?.aborted
   const loop = new Loop(core, 'leader', client.fullPath(path))
   try {
     while (!signal?.aborted && !core.isClosed) {
       let term
       try {
-        term = await winTerm(client, loop, value, signal)
+        term = await winTerm(client, loop, campaign, signal)
         loop.activate()
-        return await serveTerm(term, work, signal)
+        const result = await serveTerm(term, work, signal)
+        if (!wasAsked(term)) return result
       } catch (error) {
         // Work that outlives its term fails in many ways, such as guard_failed.
         if (term?.loss || core.isClosed || isCausedByStop(error)) continue
+        if (wasAsked(term) && [error, error?.cause].includes(term.stopping.reason)) continue
         if (!term || signal?.aborted) throw error
         enclosingGrants(core, true) // after the loss of such a grant, the work would always fail
         loop.print('election.run', error)

@@ -30,8 +30,9 @@ const acquirer = (name, names, Class) => async (client, path, allOptions) => {
 
 const limitedAcquirer = (name, key, names) => async (client, where, allOptions) => {
   const full = Array.isArray(where) ? where.map(path => client.fullPath(path)) : client.fullPath(where)
-  const [{ maxHold, ...args }, options] = splitOptions({ [key]: full }, allOptions, [...names, 'label', 'maxHold'])
-  return acquire(client, name, { ...args, max_hold: maxHold }, options)
+  const [{ maxHold, minHold, ...args }, options] =
+    splitOptions({ [key]: full }, allOptions, [...names, 'label', 'maxHold', 'minHold'])
+  return acquire(client, name, { ...args, max_hold: maxHold, min_hold: minHold }, options)
 }
 
 /** A reusable lock. Each acquisition has its own grant, so a former holder cannot release its successor's. */

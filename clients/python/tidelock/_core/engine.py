@@ -562,6 +562,8 @@ class Engine:
         elif what == "ephemeral_deleted":
             self.grants.node_deleted(*params[1:4])
             self.fence.node_deleted(*params[1:3])
+        elif what == "grant_stopping":
+            self.grants.recall(*params[1:3])
         elif what == "session_ended" and not self.shutdown.sent_on:
             self.end_session("the server reported the session as expired")
 

@@ -63,6 +63,7 @@ class Hold:
         self.is_recalled = False  # its holder was asked to hand it over
         self.blocks: List[Block] = []  # the running `with` blocks, outermost first
         self.listeners: List[Callable[[], None]] = []
+        self.stop_listeners: List[Callable[[], None]] = []
         self.loss_listeners: List[Callable[[Error], object]] = []
         self.successor: Optional[Hold] = None  # after an upgrade or a downgrade
         self.is_used = False  # the application has entered its block, or has read a claim's item
@@ -78,6 +79,18 @@ class Hold:
             listener()
         else:
             self.listeners.append(listener)
+
+    def on_stop(self, listener: Callable[[], None]) -> None:
+        """Calls `listener` once, when the holder is asked to stop or the hold ends."""
+        if self.ended or self.is_recalled:
+            listener()
+        else:
+            self.stop_listeners.append(listener)
+
+    def signal_stop(self) -> None:
+        listeners, self.stop_listeners = self.stop_listeners, []
+        for listener in listeners:
+            listener()
 
     def on_loss(self, listener: Callable[[Error], object]) -> None:
         if self.error:
@@ -215,6 +228,12 @@ class Grants:
         listeners, hold.listeners = hold.listeners, []
         for listener in listeners:
             listener()
+        hold.signal_stop()
+
+    def recall(self, path: str, token: int) -> None:
+        for hold in list(self.holds.get((path, token), ())):
+            hold.is_recalled = True
+            hold.signal_stop()
 
     def lose(self, hold: Hold, error: Error) -> None:
         """Also corrects an end that seemed to be the holder's own."""

@@ -3,6 +3,7 @@
 #include "core/server/clients/attached.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/fields.h"
+#include "core/tree/grant_record.h"
 #include "core/tree/path.h"
 
 struct grant {
@@ -36,8 +37,19 @@ static bool find_own_node(struct kv_view *v, struct grant g, struct node *n)
     return is_own && node_find(v, g.path, n);
 }
 
+static void put_stopping(struct buf *out, struct grant g)
+{
+    rpc_notification_begin(out, "grant_stopping");
+    pack_array(out, 3);
+    pack_uint(out, g.session);
+    pack_str(out, g.path);
+    pack_uint(out, g.token);
+}
+
 static int answer(struct conn *c, uint32_t msgid, struct grant g, struct buf *out)
 {
+    struct kv_view *v = driver_view(c->service->driver);
+    struct grant_record record;
     struct node n;
 
     if (path_check(g.path) != 0)
@@ -45,12 +57,15 @@ static int answer(struct conn *c, uint32_t msgid, struct grant g, struct buf *ou
     if (c->service->installing) return fail(out, msgid, ERR_STOPPING, NULL);
     if (!attached_report_deletes(c, g.session))
         return fail(out, msgid, ERR_NOT_ATTACHED, NULL);
-    const bool found = find_own_node(driver_view(c->service->driver), g, &n);
+    const bool found = find_own_node(v, g, &n);
+    const bool is_held = found && n.czxid == g.token;
 
     if (found) meter_add(c, node_bytes(&n) / METER_DATA_BYTES);
     rpc_response_begin(out, msgid);
     pack_map(out, 1);
-    put_bool(out, "held", found && n.czxid == g.token);
+    put_bool(out, "held", is_held);
+    if (is_held && grant_record_find(v, g.path, g.token, &record) && record.revoke_ms != 0)
+        put_stopping(out, g);
     return 0;
 }
 
@@ -85,6 +100,11 @@ int grants_answer(struct buf *out, const struct job *j)
     g.token = read_u64(&r);
     g.path = read_bytes(&r, SIZE_MAX);
     return answer(j->conn, j->id, g, out);
+}
+
+void grants_notify_stopping(struct conn *c, const struct deleted_ephemeral *node)
+{
+    put_stopping(conn_out(c), (struct grant){ node->owner, node->czxid, node->path });
 }
 
 void grants_notify(struct conn *c, const struct deleted_ephemeral *node, bool by_owner)

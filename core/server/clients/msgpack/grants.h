@@ -1,5 +1,5 @@
-/* grants.h -- the method grant.watch and the notification ephemeral_deleted, by which a lock's
- * holder learns that its node is gone. */
+/* grants.h -- the method grant.watch and the notifications by which a lock's holder learns that its
+ * node is gone, or that it should stop. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_GRANTS_H
 #define CORE_SERVER_CLIENTS_MSGPACK_GRANTS_H
 
@@ -12,5 +12,6 @@ bool grants_watch(struct conn *c, uint32_t msgid, const struct rpc_values *value
 void grants_build_read(const struct rpc_values *values, struct job *j);
 int grants_answer(struct buf *out, const struct job *j); /* as client_protocol.read */
 void grants_notify(struct conn *c, const struct deleted_ephemeral *node, bool by_owner);
+void grants_notify_stopping(struct conn *c, const struct deleted_ephemeral *node);
 
 #endif

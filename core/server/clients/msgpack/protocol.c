@@ -545,6 +545,7 @@ const struct client_protocol MSGPACK_PROTOCOL = {
     .moved = notify_moved,
     .ended = notify_session_ended,
     .deleted = grants_notify,
+    .stopping = grants_notify_stopping,
     .recall = mirrors_notify_recall,
     .send_close_reason = notify_closing,
 };

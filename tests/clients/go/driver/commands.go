@@ -109,6 +109,9 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 		return nodeCommand(ctx, c, name, path, args[1:])
 	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "give_up", "heartbeat", "give_back_unused":
 		return grantCommand(ctx, c, name, path, args[1:])
+	case "stopping":
+		<-grantAt(path).Stopping()
+		return nil, nil
 	case "mirror", "mirror_get", "mirror_exists", "mirror_children", "mirror_sizes", "mirror_stats", "mirror_close":
 		return mirrorCommand(ctx, c, name, path, args[1:])
 	case "watch", "follow", "follow_members", "register", "register_update", "while_leading", "next", "stop":
@@ -210,7 +213,7 @@ func acquire(ctx context.Context, c *tidelock.Client, kind, path string, options
 		with = append(with, tidelock.Reentrant())
 	}
 	for name, option := range map[string]func(time.Duration) tidelock.Option{
-		"delay_ms": tidelock.Delay, "max_hold_ms": tidelock.MaxHold, "lease_ms": tidelock.Lease,
+		"delay_ms": tidelock.Delay, "max_hold_ms": tidelock.MaxHold, "min_hold_ms": tidelock.MinHold, "lease_ms": tidelock.Lease,
 		"health_timeout_ms": tidelock.HealthTimeout,
 	} {
 		if options[name] != nil {

@@ -97,7 +97,11 @@ func streamCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 		return nil, update(ctx, found.(*tidelock.Registration), args[0], args[1])
 	case "while_leading":
 		startStream(path, func(ctx context.Context, emit func(...any)) error {
-			return c.WhileLeading(ctx, path, text(args[0]), func(ctx context.Context, term *tidelock.Grant) error {
+			election := c.Election(path)
+			if len(args) > 1 && args[1] != nil {
+				election = election.Using(text(args[1]), tidelock.Map{"zone": "far"})
+			}
+			return election.WhileLeading(ctx, text(args[0]), func(ctx context.Context, term *tidelock.Grant) error {
 				grants.Store(path, held{Grant: term})
 				emit("elected", path, term.Token)
 				<-ctx.Done()

@@ -53,6 +53,17 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
     }
 
     /**
+     * {@return a lock that stays taken for the given time, even if it is released} With {@link #tryAcquire}, it runs
+     * a scheduled job once per tick among several replicas.
+     *
+     * @param time at most 30 days, counted from the grant
+     */
+    @CheckReturnValue
+    public DistributedLock minHold(Duration time) {
+        return copy("minHold", new DistributedLock(calls, Values.with(args, "min_hold", Calls.millis(time))));
+    }
+
+    /**
      * {@return a lock whose holder {@code tidelock locks} shows with a label}
      *
      * @param text at most 100 bytes, such as a request's ID

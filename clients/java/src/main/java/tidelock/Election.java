@@ -1,5 +1,6 @@
 package tidelock;
 
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
@@ -12,6 +13,9 @@ public final class Election {
 
     private final Calls calls;
     private final Map<String, Object> at;
+    private final GrantKind kind;
+    private final String function;
+    private final Map<String, Object> args;
 
     /**
      * The current leader.
@@ -39,8 +43,28 @@ public final class Election {
     }
 
     Election(Calls calls, Map<String, Object> at) {
+        this(calls, at, KIND, "election.campaign", at);
+    }
+
+    private Election(Calls calls, Map<String, Object> at, GrantKind kind, String function, Map<String, Object> args) {
         this.calls = calls;
         this.at = at;
+        this.kind = kind;
+        this.function = function;
+        this.args = args;
+    }
+
+    /**
+     * {@return an election whose candidates call your own function}
+     *
+     * @param campaign the name of a function that declares a grant, such as "zoned.campaign"
+     * @param arguments what it gets besides the path and the value
+     */
+    @CheckReturnValue
+    public Election using(String campaign, Map<String, ?> arguments) {
+        var all = new LinkedHashMap<String, Object>(arguments);
+        all.putAll(at);
+        return new Election(calls, at, GrantKind.of(null, GrantKind.Trait.PATIENT), campaign, all);
     }
 
     /**
@@ -49,7 +73,7 @@ public final class Election {
      * @param value what observers see, such as this process's address
      */
     public Acquirable<Term> candidacy(String value) {
-        return new Acquirable<>(calls, KIND, "election.campaign", Values.with(at, "value", value),
+        return new Acquirable<>(calls, kind, function, Values.with(args, "value", value),
                 hold -> new Term(calls, hold));
     }
 

@@ -391,6 +391,7 @@ final class Engine {
             case "lagged" -> watches.lagged(params);
             case "recall" -> watches.recall(connection, params);
             case "ephemeral_deleted" -> holds.deleted(params);
+            case "grant_stopping" -> holds.recall(params);
             case "session_ended" -> sessions.endedByServer((Long) params.get(0));
             case "members" -> endpoints.discover(params.get(0));
             case "closing" -> connection.farewell = String.valueOf(params.get(0));

@@ -27,6 +27,8 @@ final class Hold {
     final Map<String, Object> releaseArgs;
     /** Completes with the cause of the loss, or with null after a release. Dependents run under the engine's lock. */
     final CompletableFuture<TidelockException> ended = new CompletableFuture<>();
+    /** Completes when the holder is asked to stop. */
+    final CompletableFuture<Void> recalled = new CompletableFuture<>();
     /** Completes when a server has checked the grant, or the grant has ended. */
     final CompletableFuture<Void> verified = new CompletableFuture<>();
     /** When the maximum hold time or the lease ends, by System.nanoTime(), or null. */

@@ -171,6 +171,16 @@ final class Holds {
         }
     }
 
+    /** Handles the notification grant_stopping: [session, path, token]. */
+    void recall(List<?> params) {
+        for (Hold hold : List.copyOf(byToken.getOrDefault(params.get(2), List.of()))) {
+            if (hold.paths.contains(params.get(1))) {
+                hold.isHandedOver = true;
+                hold.recalled.complete(null);
+            }
+        }
+    }
+
     /** Compares the clock, so that the result is right even if the timer is late, as after a pause. */
     boolean isHeld(Hold hold) {
         if (!hold.ended.isDone() && hold.session.nanosLeft() <= 0) {

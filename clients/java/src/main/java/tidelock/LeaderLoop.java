@@ -12,9 +12,10 @@ import java.util.function.Consumer;
  * Campaigns, runs a task for the length of the term, and campaigns again. It survives outages of any length. If the
  * session has expired, it opens a new one, which then serves the whole client.
  *
- * <p>When the term ends, the loop interrupts the task and waits for it to return. If the task returns or throws
- * first, the loop resigns and rejoins the queue of candidates. It pauses for half a second after a term that was
- * shorter than that, and for up to five seconds after repeated failures. The loop's thread is a daemon thread.
+ * <p>When the term ends or the leader is asked to stop, the loop interrupts the task and waits for it to return.
+ * If the task returns or throws first, the loop resigns and rejoins the queue of candidates. It pauses for half a
+ * second after a term that was shorter than that, and for up to five seconds after repeated failures. The
+ * loop's thread is a daemon thread.
  */
 public final class LeaderLoop implements Subscription {
     private static final long SHORT_TERM_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -143,6 +144,7 @@ public final class LeaderLoop implements Subscription {
     /** Returns the task's failure, unless the end of the term explains it. */
     private Throwable runTask(Election.Term won) {
         term = won;
+        won.hold.recalled.thenRun(() -> interruptTask(won));
         loop.enter(Status.LoopState.ACTIVE);
         try {
             return stopping ? null : won.runInterruptibly(() -> {
@@ -150,12 +152,22 @@ public final class LeaderLoop implements Subscription {
                 return null;
             });
         } catch (InterruptedException | ClosedByInterruptException | InterruptedIOException | TidelockException e) {
-            return stopping || !won.held() ? null : e;
+            return stopping || won.isStopping() ? null : e;
         } catch (Throwable e) {
             return e;
         } finally {
-            term = null;
+            synchronized (finished) {
+                term = null;
+            }
             Thread.interrupted(); // the interrupt was meant for this term only
+        }
+    }
+
+    private void interruptTask(Election.Term recalled) {
+        synchronized (finished) {
+            if (term == recalled) {
+                thread.interrupt();
+            }
         }
     }
 

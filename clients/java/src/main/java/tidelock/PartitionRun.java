@@ -26,7 +26,7 @@ final class PartitionRun {
         Calls calls = member.calls;
         source = new Acquirable<>(calls, GrantKind.DECLARED, "partitions.acquire",
                 Map.of("path", owner.loop.path, "member", member.token, "partition", number),
-                hold -> new Partition(calls, hold, number, () -> stopping));
+                hold -> new Partition(calls, hold, number));
         attempts = new Loop(calls.engine(), "partitions", owner.loop.path);
         var start = previous == null ? CompletableFuture.completedFuture(null) : previous.finished;
         thread = Threads.daemon("tidelock-partition-" + number, Scope.inheritance().apply(() -> run(start)));
@@ -109,7 +109,7 @@ final class PartitionRun {
                     }
                     return null;
                 } finally {
-                    partition.hold.isHandedOver = !isWanted();
+                    partition.hold.isHandedOver |= !isWanted();
                 }
             });
         } catch (Throwable e) {
@@ -126,6 +126,9 @@ final class PartitionRun {
         }
         stopping = true;
         Partition running = current;
+        if (running != null) {
+            running.hold.recalled.complete(null);
+        }
         if (running == null || running.error() == null) {
             thread.interrupt();
         }

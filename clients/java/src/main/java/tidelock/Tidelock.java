@@ -144,6 +144,19 @@ public final class Tidelock implements AutoCloseable {
             return calls.engine().holds.isHeld(hold);
         }
 
+        /** {@return whether the grant has ended, or its holder was asked to stop and can still write} */
+        public final boolean isStopping() {
+            return hold.recalled.isDone() || !held();
+        }
+
+        /** {@return a new future that completes, on another thread, when {@link #isStopping} becomes true} */
+        public final CompletableFuture<Void> stopping() {
+            var stopping = new CompletableFuture<Void>();
+            CompletableFuture.anyOf(hold.recalled, hold.ended)
+                    .thenRun(() -> calls.engine().threads.callback(() -> stopping.complete(null)));
+            return stopping;
+        }
+
         /**
          * Runs the callback on another thread when the grant is lost, or now if it is already lost. Closing the client
          * is a loss, but releasing the grant is not.
