@@ -39,14 +39,14 @@ done
 named() {
     [ -s "$dir/names" ] || echo "no names were found in the source" > "$dir/names"
     while read -r name; do
-        grep -q -- "$2$name\b" "docs/reference/$3" || echo "$name is missing"
+        grep -q -- "$2$name\b" docs/reference/$3 || echo "$name is missing"
     done < "$dir/names" > "$dir/out"
     [ ! -s "$dir/out" ]
     result $? "$3 documents $1" "$dir/out"
 }
 
 grep -o '"[a-z_]*", tx_object_' lua/api/tx.c | cut -d '"' -f 2 > "$dir/names"
-named "every method of tx" "tx:" recipe-api.md
+named "every method of tx" "tx:" "recipe-api*.md"
 sed -n 's/^ \*     \(array\|math\|string\|table\|utf8\) *\(.*\)/\2/p' lua/sandbox/library.h |
     tr ' ' '\n' | grep -E '^[a-z]+$' > "$dir/names"
 named "every function of the sandbox" "" recipe-api.md

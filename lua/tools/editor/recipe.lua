@@ -162,7 +162,7 @@ function tx:find(path, prefix) end
 function tx:free_number(path) end
 
 --- The path of the first ephemeral node under `path` that belongs to the caller's session.
----@param path string
+---@param path? string
 ---@param after? string
 ---@return string?
 function tx:owned(path, after) end
