@@ -24,6 +24,8 @@ int command_stat(const struct options *o);
 int command_watch(const struct options *o);
 int command_call(const struct options *o);
 int command_lock(const struct options *o);
+int command_renew(const struct options *o);
+int command_unlock(const struct options *o);
 int command_elect(const struct options *o);
 int command_queue_work(const struct options *o);
 int command_queue_status(const struct options *o);

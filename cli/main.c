@@ -83,8 +83,13 @@ static const struct command commands[] = {
       "run a command while holding a lock", LOCK_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(HOLDERS) | FLAG_BIT(SHARED) | FLAG_BIT(LABEL) |
       FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | FLAG_BIT(MAX_HOLD) | FLAG_BIT(MIN_HOLD) |
-      FLAG_BIT(CALL) | HOLD_FLAGS,
+      FLAG_BIT(CALL) | FLAG_BIT(LEASE) | HOLD_FLAGS,
       0, OPTIONS_WORDS_MAX, true, command_lock },
+    { TOPIC_COORDINATION, "renew", "HANDLE [-- COMMAND ...]",
+      "renew a lock of `lock --keep`, and run a command under it", RENEW_HELP, 0,
+      1, 1, true, command_renew },
+    { TOPIC_COORDINATION, "unlock", "HANDLE", "release a lock of `lock --keep`",
+      "Fails with guard_failed if the lock was no longer held.", 0, 1, 1, false, command_unlock },
     { TOPIC_COORDINATION, "elect", "PATH -- COMMAND ...",
       "run a command as the leader of an election", ELECT_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(CANDIDATE) | FLAG_BIT(OBSERVE) |
@@ -107,7 +112,7 @@ static const struct command commands[] = {
       OPTIONS_WORDS_MAX - 2, false, command_queue_requeue },
     { TOPIC_COORDINATION, "config put", "PATH VALUE|-|@FILE",
       "store a new version of a configuration value",
-      CONFIG_PUT_HELP, FLAG_BIT(NEWEST) | FLAG_BIT(KEEP) | FLAG_BIT(GUARD) |
+      CONFIG_PUT_HELP, FLAG_BIT(VERSION) | FLAG_BIT(KEEP) | FLAG_BIT(GUARD) |
       FLAG_BIT(FILE), 1, 2, false, command_config_put },
     { TOPIC_COORDINATION, "config get", "PATH",
       "print a configuration value (by default, its newest version)", CONFIG_GET_HELP,

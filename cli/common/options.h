@@ -32,7 +32,7 @@
       "append an increasing sequence number to the node's name")                               \
     X(PARENTS, "parents", NULL, SWITCH, 0, 0, "create missing parents")                     \
     X(VERSION, "version", "N", NUMBER, 0, INT32_MAX,                                        \
-      "fail unless the node has this version")                                              \
+      "fail unless the node or value has this version")                                     \
     X(GUARD, "guard", "PATH:TOKEN", TEXT, 0, 0,                                             \
       "fail unless this lock is held (repeatable); `none` ignores the enclosing locks")     \
     X(AFTER, "after", "NAME", TEXT, 0, 0, "list only names that sort after NAME")           \
@@ -52,6 +52,8 @@
       "stop the command after this time (default: no limit, but 5m for a queue's item)")    \
     X(MIN_HOLD, "min-hold", "DURATION", NUMBER, 0, 2592000000,                              \
       "keep the lock taken for this long, even if the command ends earlier")                \
+    X(LEASE, "keep", "DURATION", NUMBER, 1000, 2592000000,                                  \
+      "run no command: hold the lock for this long, and print the handle of its lease")     \
     X(LABEL, "label", "TEXT", TEXT, 0, 0, "a text that `tidelock locks` shows for this holder") \
     X(SESSION_TIMEOUT, "session-timeout", "DURATION", NUMBER, 1000, 600000,                 \
       "session timeout (default 10s)")                                                      \
@@ -147,8 +149,6 @@
     X(CANDIDATE, "value", "V", TEXT, 0, 0,                                                  \
       "value to publish while this client is the leader, such as its address")              \
     X(KEPT, "version", "N", NUMBER, 0, UINT32_MAX, "version number")                        \
-    X(NEWEST, "version", "N", NUMBER, 0, UINT32_MAX,                                        \
-      "write only if the current version is N (0: only if there is no value yet)")          \
     X(MEMBER, "member", "NAME", TEXT, 0, 0,                                                 \
       "print the value that a gradual rollout assigns to the member NAME")                  \
     X(CONTEXT, "context", "N", NUMBER, 0, 100,                                              \

@@ -69,6 +69,7 @@ void remote_open_one(struct remote *r, const struct server *server, uint32_t tim
 int remote_open(struct remote *r, const struct options *o, uint32_t session_timeout_ms)
 {
     const struct client_core_config config = { .session_timeout_ms = session_timeout_ms,
+                                               .lease_ms = (uint32_t) options_number(o, FLAG_LEASE, 0),
                                                .seed = os_seed() };
     const int code = open_with(r, o, &config);
 

@@ -96,11 +96,11 @@ static int pack_value(struct ask *a)
 
 int command_config_put(const struct options *o)
 {
-    const bool newest = options_given(o, FLAG_NEWEST), keep = options_given(o, FLAG_KEEP);
+    const bool newest = options_given(o, FLAG_VERSION), keep = options_given(o, FLAG_KEEP);
     struct ask a;
 
     begin(&a, o, "config.put", 2u + newest + keep);
-    if (newest) pack_number(&a, "version", o->number[FLAG_NEWEST]);
+    if (newest) pack_number(&a, "version", o->number[FLAG_VERSION]);
     if (keep) pack_number(&a, "keep", o->number[FLAG_KEEP]);
     a.mistake = pack_value(&a);
     return finish(&a, print_stored);

@@ -50,8 +50,19 @@
     "is the function's result as JSON, and TIDELOCK_LOCK_PATHS lists the holder nodes:\n"   \
     "  tidelock lock --call mylock.acquire '{\"path\": \"/a\"}' -- ./job\n"                 \
     "\n"                                                                                    \
+    "--keep leaves the lock held after tidelock has exited, for up to 30 days:\n"           \
+    "  handle=$(tidelock lock /fleet/rack7 --keep 30m)\n"                                   \
+    "  tidelock unlock \"$handle\"     (see also `tidelock renew`)\n"                        \
+    "\n"                                                                                    \
     "Example of a write that succeeds only while the lock is held:\n"                       \
     "  tidelock lock /locks/report -- tidelock create /report done"
+
+#define RENEW_HELP                                                                          \
+    "Restarts the time of --keep. Fails with guard_failed if the lock is no longer held.\n" \
+    "\n"                                                                                    \
+    "The command gets TIDELOCK_LOCK_TOKEN, and its writes to Tidelock fail once the lock\n" \
+    "is lost. The lock is not renewed while it runs, and a loss does not stop it:\n"        \
+    "  tidelock renew \"$handle\" -- tidelock set /fleet/state rebooted"
 
 #define ELECT_HELP                                                                          \
     "Enters the election at PATH, waits to become leader, runs the command, and resigns\n"  \
@@ -93,7 +104,8 @@
 
 #define CONFIG_PUT_HELP                                                                     \
     "Pass - as VALUE to read standard input. To read a file, pass @FILE as VALUE, or use\n" \
-    "--file FILE. Prints the new version number.\n"                                                                 \
+    "--file FILE. Prints the new version number. With --version 0, it writes only if\n"   \
+    "there is no value yet.\n"                                                              \
     WRITE_HELP
 
 #define CONFIG_GET_HELP                                                                     \

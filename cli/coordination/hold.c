@@ -636,15 +636,50 @@ static int say_taken(const struct holding *h)
     return (int) options_number(h->o, FLAG_CONFLICT_STATUS, CLI_CONFLICT);
 }
 
+static void take_handle(void *ctx, const msgpack_object *result)
+{
+    struct holding *h = ctx;
+    const msgpack_object *value = rpc_member(result, "value");
+    const struct bytes handle = rpc_bytes(rpc_member(value, "handle"));
+    struct buf grant = h->result;
+
+    h->result = (struct buf){ 0 };
+    buf_printf(&h->result, h->o->json ? "{\"handle\":\"%.*s\"" : "%.*s", (int) handle.len,
+               (const char *) handle.ptr);
+    if (h->o->json) {
+        buf_printf(&h->result, ",\"token\":%llu", (unsigned long long) h->token);
+        if (grant.len > 0) buf_printf(&h->result, ",\"result\":%s", (const char *) grant.ptr);
+        buf_put_u8(&h->result, '}');
+    }
+    buf_put_u8(&h->result, '\n');
+    buf_fini(&grant);
+}
+
+/* --keep: turns the session into a lease, and prints its handle. */
+static int keep_in_lease(struct holding *h)
+{
+    struct ask a;
+
+    ask_init_call(&a, h->o, "_lease.keep", 1);
+    pack_cstr(&a.params, "ttl");
+    pack_uint(&a.params, h->o->number[FLAG_LEASE]);
+    const int code = ask_send_once(&a, &h->remote, take_handle, h);
+
+    if (code != 0) return fail(h, code, h->remote.message);
+    client_core_leave_session(h->remote.connection.core);
+    return report_write(h->o->command, buf_bytes(&h->result));
+}
+
 /* Whoever does not wait gets no token; whoever has waited in vain, a time-out. What has to
  * be said of that is said when the session is closed: it may take its time. */
 static int run_with_session(struct holding *h)
 {
     char why[sizeof h->remote.message];
     int code = take(h);
+    const bool keeps = options_given(h->o, FLAG_LEASE);
 
-    if (code == 0 && h->token != 0) code = limit_hold(h);
-    const int status = code == 0 && h->token != 0 ? run_guarded(h) : h->status;
+    if (code == 0 && h->token != 0 && !keeps) code = limit_hold(h);
+    const int status = code != 0 || h->token == 0 ? h->status : keeps ? keep_in_lease(h) : run_guarded(h);
 
     memcpy(why, h->remote.message, sizeof why);
     remote_close(&h->remote);
@@ -678,7 +713,10 @@ int hold_run(const struct options *o, const struct hold_kind *kind)
     };
     int code, status;
 
-    if (o->rest[0] == NULL) {
+    if (options_given(o, FLAG_LEASE) && o->rest[0] != NULL) {
+        return report_usage(o->command, "--keep runs no command; pass the command to `tidelock renew HANDLE --`");
+    }
+    if (!options_given(o, FLAG_LEASE) && o->rest[0] == NULL) {
         return report_usage(o->command,
                             "no command specified; put the command to run after --");
     }

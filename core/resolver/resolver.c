@@ -171,7 +171,7 @@ static int resolve_new(struct resolver *r, const struct asker *a, const struct r
         }
         return 0;
     case REQUEST_CALL:
-        return call_start(r, a, q, request);
+        return lease_takes_call(r, a, q) ? 0 : call_start(r, a, q, request);
     case REQUEST_CANCEL:
         if (session_read(&r->pending.view, a->session, &s))
             call_cancel(r, a, q->target_seq);
@@ -240,6 +240,7 @@ static int request_resolve(struct resolver *r, const struct asker *asker, const 
     switch (session_read(view, a->session, &s) ? session_judge_live(view, &s, a->seq, a->ack)
                                                : SESSION_OVER) {
     case SESSION_NEW:
+        if (s.lease_bound_ms != 0 && lease_rejects(r, a)) return 0;
         return results_give_way(r, &s, a) ? 0 : resolve_new(r, a, q, request);
     case SESSION_REPEATED:
         if (results_give_way(r, &s, a)) return 0;

@@ -116,12 +116,13 @@ enum method_needs {
     M(PING, "ping", NOTHING, , , \
       "nil", \
       "Returns immediately, without contacting other servers.") \
-    M(SESSION_OPEN, "session.open", NAME, , V(timeout_ms, u), \
+    M(SESSION_OPEN, "session.open", NAME, , V(timeout_ms, u) V(lease_ms, u), \
       "{id, secret, timeout_ms, zxid}", \
       "Opens a session and attaches it to this connection. The session expires unless the " \
       "client renews it within `timeout_ms` milliseconds (default: 10000).\n\n" \
       "Keep the `id` and the `secret` from the result. You need both to call " \
-      "`session.attach` after a reconnect.") \
+      "`session.attach` after a reconnect. With `lease_ms`, the session can later become a " \
+      "[lease](#leases) with that time to live.") \
     M(SESSION_ATTACH, "session.attach", NAME, V(id, u) V(secret, x), V(auxiliary, b), \
       "{timeout_ms, last, zxid}", \
       "Attaches an existing session to this connection and renews the session. In the result, " \

@@ -106,6 +106,16 @@ enum lease_mark *expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms)
     return &l->mark;
 }
 
+void expiry_reset(struct expiry *e, uint64_t id, uint64_t deadline_ms)
+{
+    struct session_lease *l = find(e, id);
+
+    if (l == NULL) return;
+    l->deadline = 0;
+    extend(e, l, deadline_ms);
+    deadlines_set(&e->turns, &l->turn, l->deadline);
+}
+
 void expiry_stalled(struct expiry *e, uint64_t lost_ms)
 {
     e->shift_ms += lost_ms;

@@ -32,6 +32,8 @@ void expiry_remove(struct expiry *e, uint64_t id); /* unknown: nothing */
  * closed, or its close is resolved. */
 enum lease_mark *expiry_mark(struct expiry *e, uint64_t id);
 enum lease_mark *expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms);
+/* Moves a deadline in either direction. Unknown: nothing. */
+void expiry_reset(struct expiry *e, uint64_t id, uint64_t deadline_ms);
 void expiry_stalled(struct expiry *e, uint64_t lost_ms); /* every deadline moves by it */
 
 /* The session whose deadline, now or earlier, is the first; 0 when none is due. Ties are in the order

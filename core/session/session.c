@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"
+#include "core/session/lease.h"
 #include "core/session/session_cell.h"
 #include "core/tree/grant_record.h"
 #include "core/tree/node_lease.h"
@@ -27,7 +28,7 @@ void session_cell_put_at(struct kv_overlay *o, const struct kv_place *at, const 
 
     CHECK(s->ack <= s->last); /* S1 */
     cell[0] = s->counted ? FORMAT_COUNTED : FORMAT;
-    put_u64(cell + 1, s->timeout_ms);
+    put_u64(cell + 1, s->lease_bound_ms + s->timeout_ms);
     memcpy(cell + 9, s->secret, SESSION_SECRET_BYTES);
     put_u64(cell + 9 + SESSION_SECRET_BYTES, s->last);
     put_u64(cell + 17 + SESSION_SECRET_BYTES, s->ack);
@@ -52,7 +53,8 @@ void session_cell_decode(struct bytes cell, uint64_t id, struct session *s)
     CHECK(s->counted || cell.len == CELL_BYTES);
     CHECK(cell.ptr[0] == (s->counted ? FORMAT_COUNTED : FORMAT));
     s->id = id;
-    s->timeout_ms = get_u64(cell.ptr + 1);
+    s->timeout_ms = get_u64(cell.ptr + 1) % LEASE_BOUND_UNIT_MS;
+    s->lease_bound_ms = get_u64(cell.ptr + 1) - s->timeout_ms;
     memcpy(s->secret, cell.ptr + 9, SESSION_SECRET_BYTES);
     s->last = get_u64(cell.ptr + 9 + SESSION_SECRET_BYTES);
     s->ack = get_u64(cell.ptr + 17 + SESSION_SECRET_BYTES);
@@ -179,7 +181,7 @@ static void apply_end(struct kv_overlay *o, uint64_t zxid, const struct op *op)
 
     CHECK(session_read(&o->view, op->owner, &s));
     results_drop_all(o, zxid, &s);
-    s.timeout_ms = 0;
+    s.timeout_ms = s.lease_bound_ms = 0;
     session_cell_put(o, &s, zxid);
 }
 

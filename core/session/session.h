@@ -38,6 +38,7 @@
 struct session {
     uint64_t id;
     uint64_t timeout_ms;
+    uint64_t lease_bound_ms; /* lease.h; the cell stores its sum with timeout_ms */
     uint64_t last, ack, ack_high;
     bool counted;          /* its cell has version 2 */
     uint64_t result_bytes; /* session_result_cost() of all stored results; 0 unless counted */

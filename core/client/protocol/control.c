@@ -55,9 +55,12 @@ void control_open(struct client_core *c, uint64_t now_ms)
 {
     control_begin(c, now_ms, CONTROL_OPEN, METHOD_SESSION_OPEN);
     pack_array(&c->out, 1);
-    pack_map(&c->out, 1);
+    pack_map(&c->out, 1u + (c->lease_ms != 0));
     pack_cstr(&c->out, "timeout_ms");
     pack_uint(&c->out, c->timeout_wanted_ms);
+    if (c->lease_ms == 0) return;
+    pack_cstr(&c->out, "lease_ms");
+    pack_uint(&c->out, c->lease_ms);
 }
 
 void control_attach(struct client_core *c, uint64_t now_ms, enum control control,
@@ -469,6 +472,12 @@ uint64_t control_next_ms(const struct client_core *c)
     next = earlier(next, c->control_retry_ms);
     next = earlier(next, c->cancel_retry_ms);
     return earlier(next, quiet_at_ms(c));
+}
+
+void client_core_leave_session(struct client_core *c)
+{
+    c->closing = true;
+    session_end_known(c);
 }
 
 void client_core_close_session(struct client_core *c, uint64_t now_ms)

@@ -18,6 +18,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
         memcpy(c->cluster, config->cluster, strlen(config->cluster) + 1);
     }
     c->timeout_wanted_ms = config->session_timeout_ms;
+    c->lease_ms = config->lease_ms;
     c->former = config->replaces.id;
     buf_put_bytes_raw(&c->former_secret, config->replaces.secret);
     c->session = config->resumes.id;

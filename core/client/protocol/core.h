@@ -80,6 +80,7 @@ struct client_core_config {
     const char *cluster;            /* NULL: any */
     const char *name;               /* of this client, for people who look at the servers; NULL or "": none */
     uint32_t session_timeout_ms;    /* 0: no session */
+    uint32_t lease_ms;              /* the option of session.open; 0: none */
     struct client_session replaces; /* closed first; it may be over already */
     struct client_session resumes;  /* gone on with, to renew and to close it; no writes */
     uint64_t resumes_until_ms;      /* its deadline as far as is known */
@@ -321,6 +322,8 @@ size_t client_core_in_flight(const struct client_core *c);
 /* Sends session.close; client_core_session_over() turns true when it is answered. A session
  * whose deadline has passed is left to expire on the servers, and is over at the next tick. */
 void client_core_close_session(struct client_core *c, uint64_t now_ms);
+/* The session has become a lease: it is over for this client, and no server is told. */
+void client_core_leave_session(struct client_core *c);
 /* Replaces an expired session: later writes wait until a server has opened the new one. The
  * caller must have freed the old session's grant watches. Returns false if the session has not
  * expired, or if the core has ended. */

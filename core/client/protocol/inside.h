@@ -168,6 +168,7 @@ struct client_core {
     char *name;    /* or NULL */
     char *key;     /* of the access file, for the next hello; NULL: none */
     uint32_t timeout_wanted_ms; /* of the session; 0 = none */
+    uint32_t lease_ms;          /* as in the configuration */
 
     struct rng rng;
     enum client_stage stage;

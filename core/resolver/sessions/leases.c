@@ -6,6 +6,7 @@
 #include "core/resolver/sessions/session_counts.h"
 #include "core/resolver/sessions/sessions.h"
 #include "core/resolver/txn/shares.h"
+#include "core/session/lease.h"
 #include "core/session/session.h"
 
 static void dispatch_first(struct resolver *r, struct work_item *w);
@@ -37,8 +38,7 @@ static uint64_t clamp_timeout(uint64_t timeout_ms)
     return timeout_ms;
 }
 
-/* False: the request was rejected, or is put off until the new leader has counted all sessions. */
-static bool open_is_admitted(struct resolver *r, const struct asker *a)
+bool session_is_admitted(struct resolver *r, const struct asker *a)
 {
     const struct user_usage *u = principal_usage(r, a);
     char why[SHARE_WHY_MAX];
@@ -57,15 +57,16 @@ static bool open_is_admitted(struct resolver *r, const struct asker *a)
 
 void lease_open(struct resolver *r, const struct asker *a, const struct request *q)
 {
-    uint64_t timeout_ms = clamp_timeout(q->timeout_ms);
+    const uint64_t bound_ms = q->timeout_ms <= UINT32_MAX ? q->timeout_ms - q->timeout_ms % LEASE_BOUND_UNIT_MS : 0;
+    const uint64_t timeout_ms = clamp_timeout(q->timeout_ms - bound_ms);
     struct result result = { .index = -1, .parts_count = 1 };
     struct result_part part = { 0 };
     int code;
 
-    if (!open_is_admitted(r, a)) return;
+    if (!session_is_admitted(r, a)) return;
     txn_begin(r, 0, 1);
     part.id = r->tx.zxid;
-    code = session_open(&r->tx, timeout_ms, q->secret);
+    code = session_open(&r->tx, bound_ms + timeout_ms, q->secret);
     if (code != 0) {
         txn_refuse(r, a, code, (struct bytes){ 0 }, -1);
         return;
@@ -83,7 +84,7 @@ void lease_close(struct resolver *r, const struct asker *a)
     struct session s;
 
     if (session_read(&r->pending.view, a->session, &s)) {
-        if (!ending_begin(r, a, false))
+        if (!lease_rejects(r, a) && !ending_begin(r, a, false))
             txn_refuse_unstored(r, a, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY));
     } else if (!ending_join(r, a)) {
         txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
@@ -137,6 +138,9 @@ static bool try_expire(struct resolver *r, struct due_session *d)
 static void expire(struct resolver *r, struct work_item *w)
 {
     struct due_session *d = CONTAINER_OF(w, struct due_session, work);
+    const uint64_t left_ms = lease_left_ms(r, d->id);
+
+    if (left_ms > 0) expiry_reset(r->sessions->expiry, d->id, r->now_ms + left_ms);
     const bool is_due = expiry_confirm(r->sessions->expiry, d->id, r->now_ms);
 
     if (!is_due || resolver_is_suspended(r) || try_expire(r, d)) due_free(d);

@@ -29,8 +29,18 @@ struct sessions *sessions_new(void);
 void sessions_free(struct sessions *s); /* after leases_clear() */
 void lease_open(struct resolver *r, const struct asker *a, const struct request *q);
 void lease_close(struct resolver *r, const struct asker *a);
+/* Whether the asker may have one more session. False: the request was rejected, or is put off until the
+ * new leader has counted all sessions. */
+bool session_is_admitted(struct resolver *r, const struct asker *a);
 void leases_clear(struct resolver *r);
 void leases_poll(struct resolver *r); /* in each tick */
+
+/* lease_calls.c */
+/* False: the call is for a recipe. */
+bool lease_takes_call(struct resolver *r, const struct asker *a, const struct request *q);
+uint64_t lease_left_ms(struct resolver *r, uint64_t session); /* 0: it is no lease */
+/* For a new request in a session. True: the session has become a lease, and the request was rejected. */
+bool lease_rejects(struct resolver *r, const struct asker *a);
 
 /* endings.c */
 /* Ends the asker's session, which lives, unless is_put_off() is true afterwards. False: that is

@@ -6,6 +6,7 @@
 #include "core/server/setup/lineage.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/authenticate.h"
+#include "core/session/lease.h"
 
 /* --- sessions --- */
 
@@ -18,10 +19,10 @@ void job_build_marked_open(struct job *j, uint64_t timeout_ms, uint64_t lineage)
 {
     _Static_assert(sizeof j->secret == LINEAGE_PASSWORD_BYTES, "a secret is a password");
     CHECK(timeout_ms >= SESSION_TIMEOUT_MIN_MS);
-    CHECK(timeout_ms <= SESSION_TIMEOUT_MAX_MS);
+    CHECK(timeout_ms % LEASE_BOUND_UNIT_MS <= SESSION_TIMEOUT_MAX_MS);
     CHECK(getrandom(j->secret, sizeof j->secret, 0) == (ssize_t) sizeof j->secret);
     lineage_mark_password(lineage, j->secret);
-    j->timeout_ms = timeout_ms;
+    j->timeout_ms = timeout_ms % LEASE_BOUND_UNIT_MS;
     job_build_write(j,
                     &(struct request){ .kind = REQUEST_SESSION_OPEN,
                                        .timeout_ms = timeout_ms,

@@ -44,6 +44,9 @@ txn 'set /a 3'
 ~ watch /a --snapshot
 call lock.acquire '{{"path": "/gone"}}'
 - lock /lock -- true
+lock /kept --keep 1h
+renew {handle}
+unlock {handle}
 - elect /election -- true
 ~ elect /election -- {tidelock} elect /election --observe -o json
 call queue.add '{{"path": "/queue", "value": "1"}}'
@@ -153,9 +156,12 @@ os.chdir(make_folder())
 
 
 class Values(dict):
-    """The addresses of the second cluster are known once the script has started it."""
+    """The values that exist only while the script runs."""
 
     def __missing__(self, key):
+        if key == "handle":
+            return subprocess.check_output([TIDELOCK, "--servers", cluster.servers, "lock", "/two",
+                                            "--limit", "2", "--keep", "1h"], text=True).strip()
         second.look()
         return {"on_second": "--servers " + second.servers, "first_of_second": second.nodes[1]}[key]
 

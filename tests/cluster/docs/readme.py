@@ -111,7 +111,7 @@ def the_page_about_the_shell():
 def the_page_about_locks():
     clear()
     same(run_shell("docs/clients/jobs-under-a-lock.md"),
-         "one machine at a time\nreport created\nsent\n", "each once")
+         "one machine at a time\n/migrated\nreport created\nsent\n", "each once")
 
 
 @rule

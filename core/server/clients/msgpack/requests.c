@@ -10,6 +10,7 @@
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
+#include "core/session/lease.h"
 #include "core/session/session.h"
 
 void requests_fini(struct requests *q)
@@ -28,7 +29,7 @@ int requests_refuse(struct rpc_values *v, int code, const char *text)
 
 static int open_ask(struct rpc_values *v, struct job *j)
 {
-    const struct rpc_value *timeout = &v->SESSION_OPEN.timeout_ms;
+    const struct rpc_value *timeout = &v->SESSION_OPEN.timeout_ms, *lease = &v->SESSION_OPEN.lease_ms;
     const uint64_t ms = timeout->given ? timeout->number : SESSION_TIMEOUT_DEFAULT_MS;
 
     if (ms < SESSION_TIMEOUT_MIN_MS || ms > SESSION_TIMEOUT_MAX_MS) {
@@ -36,7 +37,9 @@ static int open_ask(struct rpc_values *v, struct job *j)
                  SESSION_TIMEOUT_MIN_MS, SESSION_TIMEOUT_MAX_MS);
         return ERR_BAD_OPTION;
     }
-    job_build_open(j, ms);
+    if (lease->given && (lease->number < LEASE_TTL_MIN_MS || lease->number > LEASE_TTL_MAX_MS))
+        return requests_refuse(v, ERR_BAD_OPTION, "a lease must last 1 second to 30 days");
+    job_build_open(j, lease_bound_ms(lease->number) + ms);
     return 0;
 }
 

@@ -1,6 +1,10 @@
 /* requests_calls.c -- builds the jobs for recipe calls, cancellations and queries. */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/clients/job_query.h"
+#include "core/session/lease.h"
 
 enum { CALL_TIMEOUT_MAX_MS = 24 * 3600 * 1000 };
 
@@ -22,6 +26,41 @@ static int refuse_name(struct rpc_values *v)
                            "lock.acquire");
 }
 
+static bool is_handle(const char *text)
+{
+    const size_t digits = strspn(text, "0123456789");
+
+    return digits > 0 && text[digits] == '-' &&
+           strlen(text) == digits + 1 + 2 * SESSION_SECRET_BYTES &&
+           strspn(text + digits + 1, "0123456789abcdef") == 2 * SESSION_SECRET_BYTES;
+}
+
+/* See LEASE_ARGUMENT_BYTES. An error never quotes the handle. */
+static int pack_lease_argument(struct buf *out, struct rpc_values *v, struct bytes function)
+{
+    const struct bytes handle = rpc_bytes(rpc_member(v->CALL.args.any, "handle"));
+    const uint64_t ttl_ms = rpc_uint(rpc_member(v->CALL.args.any, "ttl"), 0);
+    char text[LEASE_ARGUMENT_BYTES] = "";
+
+    if (bytes_equal(function, BYTES_LIT("keep"))) {
+        snprintf(text, sizeof text, "%" PRIu64, ttl_ms <= LEASE_TTL_MAX_MS ? ttl_ms : 0);
+    } else if (bytes_equal(function, BYTES_LIT("renew")) ||
+               bytes_equal(function, BYTES_LIT("release"))) {
+        if (handle.len > 0 && handle.len < sizeof text)
+            memcpy(text, handle.ptr, handle.len);
+        if (strlen(text) != handle.len || !is_handle(text))
+            return requests_refuse(
+                v, ERR_BAD_PARAMS,
+                "this is not the handle of a lease, which is a number, a dash "
+                "and 32 hexadecimal digits");
+    } else {
+        return requests_refuse(v, ERR_NO_FUNCTION,
+                               "leases have `keep`, `renew` and `release`");
+    }
+    pack_bin(out, bytes_of(text, sizeof text));
+    return 0;
+}
+
 int requests_call(struct requests *q, struct rpc_values *v, struct job *j)
 {
     struct request r = { .kind = REQUEST_CALL, .timeout_ms = v->CALL.timeout_ms.number };
@@ -35,9 +74,14 @@ int requests_call(struct requests *q, struct rpc_values *v, struct job *j)
                                "timeout_ms must be at most 86400000 (one day)");
     }
     buf_clear(&q->args);
-    pack_object(&q->args, v->CALL.args.any);
+    if (bytes_equal(r.recipe, BYTES_LIT(LEASE_RECIPE))) {
+        r.recipe = BYTES_LIT(LEASE_RECIPE_FORWARDED);
+        code = pack_lease_argument(&q->args, v, r.function);
+    } else {
+        pack_object(&q->args, v->CALL.args.any);
+    }
     r.args = buf_bytes(&q->args);
-    return write_end(q, v, &r, j);
+    return code != 0 ? code : write_end(q, v, &r, j);
 }
 
 int requests_cancel(struct rpc_values *v, struct job *j)

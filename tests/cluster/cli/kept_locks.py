@@ -1,0 +1,189 @@
+"""kept_locks.py -- leases, through `tidelock lock --keep`, `renew` and `unlock`."""
+import json
+import os
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
+from command import CONFLICT, OK, USAGE, answers, cli, fails, prints  # noqa: E402
+from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, begin,  # noqa: E402
+                      free_port, make_folder, refusal, rule, run, same, wait_for, wait_reads)
+
+begin(240)
+cluster, folder = Cluster(3), make_folder()
+os.environ["TIDELOCK_SERVERS"] = cluster.servers
+SHORT_SESSION = ("--session-timeout", "4s")
+OWN_RELEASE = """
+local own = { about = { acquire = { grant = { release = "give" } } } }
+function own.acquire(tx)
+  local grant = tx:grant("/own-b")
+  grant.paths = { grant.path, tx:grant("/own-a").path }
+  return grant
+end
+function own.give(tx, args)
+  tx:create("/given", args.path .. " " .. #args.paths)
+  return { released = tx:release(args) }
+end
+return own
+"""
+
+
+def keep(*words: str, ttl: str = "30d") -> str:
+    status, out, err = cli("lock", *words, "--keep", ttl)
+    same((status, err), (OK, ""))
+    return out.strip()
+
+
+def is_held(path: str) -> bool:
+    return answers("call", "--read", "lock.holder", json.dumps({"path": path}))["value"] is not None
+
+
+def is_free(*words: str) -> bool:
+    return cli("lock", *words, "--wait", "0", "--", "true")[0] == OK
+
+
+def has_ended(handle: str) -> bool:
+    with cluster.connect(cluster.leader()) as c:
+        return refusal(c, "multi", [["alive", int(handle.split("-")[0])]]) == "guard_failed"
+
+
+def kill_all() -> None:
+    for node in cluster.nodes:
+        cluster.kill(node)
+    for node in cluster.nodes:
+        cluster.restart(node)
+    wait_reads(*map(cluster.admin_socket, cluster.nodes))
+
+
+@rule
+def any_kind_of_lock_is_kept_until_it_is_unlocked_which_starts_no_delay() -> None:
+    for words in (("/a",), ("/b", "/c"), ("/d", "--limit", "1"), ("/e", "--exclusive")):
+        handle = keep(*words, "--delay", "60s")
+        fails(CONFLICT, "another client holds", "lock", *words, "--keep", "1m", "--wait", "0")
+        assert handle.split("-")[0] in cli("locks", words[0])[1]
+        prints("", "renew", handle)
+        prints("", "unlock", handle)
+        assert is_free(*words), words
+        fails(CONFLICT, "no longer held", "unlock", handle)
+        fails(CONFLICT, "expired or was released", "renew", handle)
+
+
+@rule
+def unlock_runs_the_release_function_of_the_recipe() -> None:
+    with open(os.path.join(folder, "own.lua"), "w", encoding="utf-8") as file:
+        file.write(OWN_RELEASE)
+    same(cli("recipe", "put", "--untested", file.name)[0], OK)
+    kept = answers("lock", "--call", "own.acquire", "--keep", "1h")
+    same(kept["result"]["token"], kept["token"])
+    prints("", "unlock", kept["handle"])
+    same(cli("get", "/given")[1].strip(), "/own-b 2")
+
+
+@rule
+def the_loss_of_one_node_fences_the_writes_and_fails_the_renewal() -> None:
+    handle = keep("/f", "/g")
+    job = '"$0" create /before && "$0" delete /g/holder && "$0" create /after'
+    status, out, err = cli("renew", handle, "--", "sh", "-c", job, TIDELOCK)
+    assert (status, out) == (CONFLICT, "/before\n") and "guard_failed" in err, (status, out, err)
+    fails(CONFLICT, "has lost /g/holder", "renew", handle, "--", "echo", "ran")
+    fails(CONFLICT, "no longer held", "unlock", handle)
+    assert is_free("/f")
+
+
+@rule
+def mistakes_are_rejected_and_leave_the_lease_alone() -> None:
+    handle = keep("/h")
+    fails(USAGE, "runs no command", "lock", "/i", "--keep", "1m", "--", "true")
+    fails(USAGE, "--keep", "lock", "/i", "--keep", "31d")
+    for text in ("", "/h", handle[:-1], handle + "0", handle.split("-")[0]):
+        status, _, err = cli("unlock", text)
+        assert status != OK and "not the handle of a lease" in err, err
+    fails(CONFLICT, "no longer held", "unlock", handle[:-1] + "01"[handle[-1] == "0"])
+    prints("", "unlock", handle)
+
+
+@rule
+def the_former_connection_can_repeat_the_call_but_cannot_use_or_close_the_lease() -> None:
+    with cluster.connect(cluster.follower()) as c:
+        plain = c.call("session.open", timeout_ms=600000)["id"]
+        same(refusal(c, "call", "_lease.keep", {"ttl": 1000}, session=plain, seq=1), "bad_params")
+        session = c.call("session.open", timeout_ms=600000, lease_ms=600000)["id"]
+        call = ("call", "_lease.keep", {"ttl": 600000})
+        same(refusal(c, *call, session=session, seq=1), "guard_failed")
+        grant = c.call("call", "lock.acquire", {"path": "/j"}, session=session, seq=2)["value"]
+        same(refusal(c, *call, session=session, seq=3, fence=[["/lost", 1]]), "guard_failed")
+        lease = c.call(*call, session=session, seq=4)["value"]
+        same(lease["guards"], [[grant["path"], grant["token"]]])
+        same(c.call(*call, session=session, seq=4)["value"], lease)
+        same(refusal(c, "call", "lock.release", grant, session=session, seq=5), "session_expired")
+        same(refusal(c, "session.close", session), "session_expired")
+        assert is_held("/j")
+    same(cli("session", "end", str(session))[0], OK)
+    assert not is_held("/j")
+
+
+@rule
+def a_killed_waiter_leaves_no_lease() -> None:
+    handle = keep("/k")
+    with subprocess.Popen([TIDELOCK, "lock", "/k", "--keep", "30d", "--delay", "0"]) as waiter:
+        try:
+            wait_for(lambda: answers("call", "lock.state", '{"path": "/k"}')["value"]["waiting"],
+                     "it waits")
+        finally:
+            waiter.kill()
+    prints("", "unlock", handle)
+    wait_for(lambda: is_free("/k"), "the lock is free")
+
+
+@rule
+def a_renewal_restarts_the_time_and_an_expiry_starts_the_lock_delay() -> None:
+    handle = keep("/l", "--delay", "60s", "--session-timeout", "10m", ttl="4s")
+    time.sleep(1)
+    renewed = time.monotonic()
+    has_renewed = cli("renew", handle)[0] == OK  # on a slow machine, it has expired
+    wait_for(lambda: not is_held("/l"), "the lease expires")
+    assert not has_renewed or time.monotonic() - renewed >= 4
+    assert not is_free("/l")
+
+
+@rule
+def failovers_and_crashes_neither_end_a_lease_nor_keep_it_alive() -> None:
+    lasting, began = keep("/m", *SHORT_SESSION), time.monotonic()
+    short = keep("/n", *SHORT_SESSION, ttl="5s")
+
+    def expires_despite_faults() -> bool:
+        cli("transfer")
+        time.sleep(1)
+        if has_ended(short):
+            return True
+        kill_all()
+        return False
+
+    wait_for(expires_despite_faults, "the short lease expires", 120)
+    assert time.monotonic() - began >= 5
+    kill_all()
+    with cluster.connect(cluster.leader()) as c:  # it expires after the lease's session would have
+        later = c.call("session.open", timeout_ms=4500)["id"]
+    wait_for(lambda: has_ended("%d-" % later), "a session expires")
+    prints("", "unlock", lasting)
+
+
+@rule
+def a_restore_ends_a_lease_like_any_session() -> None:
+    handle, backup = keep("/o", "--delay", "0"), os.path.join(folder, "backup")
+    same(cli("backup", "save", backup)[0], OK)
+    address = "127.0.0.1:%d" % free_port()
+    flags = ["--data", os.path.join(folder, "restored"), "--client", address, "--admin", "off"]
+    subprocess.run([TIDELOCKD, "restore", "--from", backup, *flags], capture_output=True,
+                   check=True)
+    server = Server("--id", "1", *flags)
+    server.wait_serving(address)
+    with Connection(address) as c:
+        same(refusal(c, "call", "_lease.renew", {"handle": handle}), "guard_failed")
+        wait_for(lambda: refusal(c, "stat", "/o/holder") == "no_node", "the lock is free")
+    server.end()
+
+
+run(cluster.log_tails)
