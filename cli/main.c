@@ -93,7 +93,7 @@ static const struct command commands[] = {
     { TOPIC_COORDINATION, "elect", "PATH -- COMMAND ...",
       "run a command as the leader of an election", ELECT_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(CANDIDATE) | FLAG_BIT(OBSERVE) |
-      FLAG_BIT(DELAY) | HOLD_FLAGS,
+      FLAG_BIT(DELAY) | FLAG_BIT(CALL) | HOLD_FLAGS,
       1, 1, true, command_elect },
     { TOPIC_COORDINATION, "queue work", "PATH -- COMMAND ...",
       "run a command for each item of a queue", QUEUE_WORK_HELP, FLAG_BIT(CONCURRENCY) |

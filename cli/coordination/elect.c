@@ -185,5 +185,6 @@ static int observe(const struct options *o)
 
 int command_elect(const struct options *o)
 {
+    if (options_given(o, FLAG_CALL)) return lock_hold_declared(o, leadership);
     return options_given(o, FLAG_OBSERVE) ? observe(o) : hold_run(o, &leadership);
 }

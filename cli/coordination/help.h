@@ -11,7 +11,8 @@
     "the command's exit status, or with 128 + N if signal N killed the command.\n"          \
     "\n"                                                                                    \
     "SIGINT, SIGTERM and SIGHUP are forwarded to the command. After SIGINT or SIGTERM,\n"   \
-    "processes that do not exit within --stop-timeout are killed.\n"                        \
+    "processes that do not exit within --stop-timeout are killed. The command also gets\n"  \
+    "SIGTERM when a recipe asks the holder to stop.\n"                                      \
     "\n"                                                                                    \
     "Writes that the command makes with tidelock fail once the lock is lost, unless they\n" \
     "pass --guard none. The command gets these environment variables:\n"                    \
@@ -75,6 +76,9 @@
     "--wait (or else --timeout) limits the wait, and --wait 0 does not wait. If another\n"   \
     "client is still the leader, the exit status is 5 (or --conflict-status). If the\n"     \
     "leadership is lost, the next candidate waits for --delay.\n"                           \
+    "\n"                                                                                    \
+    "--call campaigns with your own recipe's function, as in `tidelock lock`:\n"            \
+    "  tidelock elect --call zoned.campaign '{\"path\": \"/db\", \"zone\": \"a\"}' -- ./db\n" \
     "\n"                                                                                    \
     "--observe runs no command. It prints a line whenever the leader or its value\n"        \
     "changes, until interrupted:\n"                                                         \

@@ -19,6 +19,7 @@
 #include "cli/common/report.h"
 #include "core/base/check.h"
 #include "core/base/limits.h"
+#include "core/client/protocol/grant_stop.h"
 
 enum { GIVE_BACK_MS_MAX = 2000, LAST_WORDS_MS = 500, STOP_MS_DEFAULT = 20000 };
 enum { INTERRUPTED_MS_MAX = 5000 }; /* for a worker's command, which has had --stop-timeout */
@@ -43,6 +44,7 @@ struct holding {
     int64_t remaining_ms; /* of the maximum hold time, counted from asked_ms; -1: no limit */
     uint64_t asked_ms;
     bool lost;                      /* according to the response to the release */
+    bool is_stopping;               /* a recipe has asked for that */
     bool interrupted;               /* the command, by ^C */
     const char *outcome;            /* the field of that response */
     struct {                        /* of a worker */
@@ -558,6 +560,17 @@ static void on_grant_end(void *ctx, int code)
     if (code == ERR_NO_NODE) guardian_revoked(&h->guardian);
 }
 
+static void on_grant_stop(void *ctx)
+{
+    struct holding *h = ctx;
+
+    if (h->is_stopping) return;
+    h->is_stopping = true;
+    stderr_queue_put(h->o->command, "another client has requested %s: stopping the command",
+                     h->kind->name);
+    guardian_signal(&h->guardian, SIGTERM);
+}
+
 /* Runs the command under what was granted; returns the exit status. */
 static int run_guarded(struct holding *h)
 {
@@ -573,6 +586,7 @@ static int run_guarded(struct holding *h)
     for (size_t i = 0; i < h->paths_count; i++) {
         grants[i] = client_core_grant_watch(h->remote.connection.core, clock_now_ms(),
                                             read_bytes(&paths, SIZE_MAX), h->token, on_grant_end, h);
+        client_grant_on_stop(grants[i], on_grant_stop);
     }
     h->remote.connection.next_ms = 0; /* it is sent at once */
     guardian_run(&h->guardian);

@@ -57,5 +57,7 @@ struct hold_kind {
 /* Takes it, runs o->rest, gives it back. Returns the exit status: the command's, 128 + a
  * signal's number, or one of ours, told already. */
 int hold_run(const struct options *o, const struct hold_kind *kind);
+/* In lock.c: hold_run() for the function of --call, which replaces those of `lock`. */
+int lock_hold_declared(const struct options *o, struct hold_kind lock);
 
 #endif

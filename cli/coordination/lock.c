@@ -134,20 +134,20 @@ static const char *try_pack_call(struct buf *params, const struct options *o)
 
 static void pack_call(struct buf *params, const struct options *o)
 {
-    (void) try_pack_call(params, o); /* hold_declared() has checked it */
+    (void) try_pack_call(params, o); /* lock_hold_declared() has checked it */
 }
 
-static int hold_declared(const struct options *o)
+int lock_hold_declared(const struct options *o, struct hold_kind lock)
 {
-    struct hold_kind lock = ANY_LOCK;
     struct buf unused = { 0 };
     const char *why = o->words_count > 1 ? "there are several" : try_pack_call(&unused, o);
 
     buf_fini(&unused);
-    if (!is_plain_lock(o) || options_given(o, FLAG_DELAY) || options_given(o, FLAG_LABEL)) {
+    if (!is_plain_lock(o) || options_given(o, FLAG_DELAY) || options_given(o, FLAG_LABEL) ||
+        options_given(o, FLAG_CANDIDATE) || options_given(o, FLAG_OBSERVE)) {
         return report_usage(o->command,
                             "--call cannot be combined with --limit, --shared, --exclusive, "
-                            "--delay or --label; pass the function's own arguments");
+                            "--delay, --label, --value or --observe; pass the function's own arguments");
     }
     if (why != NULL) {
         return report_usage(o->command,
@@ -155,8 +155,8 @@ static int hold_declared(const struct options *o)
     }
     lock.take = o->text[FLAG_CALL];
     lock.pack_take = pack_call;
-    lock.variable_paths = "TIDELOCK_LOCK_PATHS";
-    lock.variable_result = "TIDELOCK_LOCK_RESULT";
+    lock.give_back = NULL;
+    lock.given_back = "released";
     return hold_run(o, &lock);
 }
 
@@ -193,7 +193,11 @@ static int hold_built_in(const struct options *o)
 
 int command_lock(const struct options *o)
 {
-    if (options_given(o, FLAG_CALL)) return hold_declared(o);
+    struct hold_kind declared = ANY_LOCK;
+
+    declared.variable_paths = "TIDELOCK_LOCK_PATHS";
+    declared.variable_result = "TIDELOCK_LOCK_RESULT";
+    if (options_given(o, FLAG_CALL)) return lock_hold_declared(o, declared);
     if (o->words_count > 0) return hold_built_in(o);
     return report_usage(o->command, "an argument is missing; usage: tidelock lock PATH ... -- COMMAND ...");
 }

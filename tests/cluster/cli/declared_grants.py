@@ -2,12 +2,13 @@
 import json
 import os
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from command import CONFLICT, FAILED, NOT_FOUND, OK, USAGE, cli, fails, prints  # noqa: E402
-from tidelock import TIDELOCK, Cluster, Session, begin, rule, run, same  # noqa: E402
+from tidelock import TIDELOCK, Cluster, Session, begin, rule, run, same, wait_for  # noqa: E402
 
 begin(120)
 cluster = Cluster(1)
@@ -29,6 +30,24 @@ def the_command_gets_the_grant_and_it_is_released_by_the_declared_function() -> 
     same((status, err, path), (OK, "", "/a/holder"))
     same(json.loads(result)["token"], int(token))
     assert exists(json.loads(result)["note"]) and not exists(path)
+
+
+@rule
+def a_leader_that_is_asked_to_stop_gets_sigterm_and_can_still_write() -> None:
+    zoned = os.path.join(HERE, "../../../examples/recipes/zoned.lua")
+    same(cli("recipe", "put", "--untested", zoned)[0], OK)
+    job = ("""trap '"$0" create /saved >/dev/null; exit $?' TERM; touch "$1"; """
+           "while sleep 0.05; do :; done")
+    elect = ("elect", "--call", "zoned.campaign")
+    with ThreadPoolExecutor() as pool, tempfile.TemporaryDirectory() as directory:
+        far = pool.submit(cli, *elect, '{"path": "/db", "zone": "far"}', "--", "sh", "-c", job,
+                          TIDELOCK, directory + "/started")
+        wait_for(lambda: os.listdir(directory), "the first leader's command runs")
+        near = cli(*elect, '{"path": "/db", "zone": "eu-west"}', "--",
+                   "printenv", "TIDELOCK_ELECTION_PATH")
+        same(near[:2], (OK, "/db/leader\n"))
+        same(far.result()[0], OK)
+    assert exists("/saved")
 
 
 @rule
@@ -77,7 +96,8 @@ def no_command_runs_without_a_grant() -> None:
 
 @rule
 def max_hold_stops_the_command() -> None:
-    status, _, err = cli(*ACQUIRE, '{"path": "/limited"}', "--max-hold", "200ms", "--", "sleep", "100")
+    status, _, err = cli(*ACQUIRE, '{"path": "/limited"}', "--max-hold", "200ms",
+                         "--", "sleep", "100")
     assert status != OK and "--max-hold" in err, err
 
 
