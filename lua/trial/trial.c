@@ -383,6 +383,7 @@ uint64_t trial_open(struct trial *t, uint64_t timeout_ms)
 
 uint64_t trial_open_as(struct trial *t, uint64_t timeout_ms, uint64_t by)
 {
+    if (timeout_ms > SESSION_TIMEOUT_MAX_MS) timeout_ms = SESSION_TIMEOUT_MAX_MS; /* no lease */
     const struct request q = { .kind = REQUEST_SESSION_OPEN,
                                .by = by,
                                .timeout_ms = timeout_ms,
