@@ -73,8 +73,8 @@ static const char *unknown_word(struct bytes word)
         return "is misplaced or has no recipe names after it: write an ownership rule as "
                "`allow own RECIPE... PATH`";
     return "is not a permission or a recipe. The permissions are read, create, write, "
-           "delete, admin, own, backup and monitor. To see the recipes, run `tidelock "
-           "recipe list`";
+           "delete, admin, own, backup and monitor. Deploy a recipe before you name it; "
+           "`tidelock recipe list` shows the deployed ones";
 }
 
 static bool words_read(struct rules *r, const struct rule_reader *reader,

@@ -174,7 +174,7 @@ test("a call needs the permissions of both the caller and the owner", function(t
   t:create("/pay/b", "1")
   local web <const> = t:session { user = "web", rules = "allow pay_any /pay/a\nallow write /other" }
   web:call("pay_any.set", { path = "/pay/a" })
-  t:refused(web:start("pay_any.set", { path = "/pay/b" }), "requires the `write` permission")
+  t:refused(web:start("pay_any.set", { path = "/pay/b" }), "lacked the `write` permission")
   t:refused(web:start("pay_any.set", { path = "/other/a" }), "its owner pay")
 end)
 
@@ -322,13 +322,13 @@ test("a rule for another team's function is enough for tx:call(), and only for t
     t:refused(client:start("web_more.g"), "not_permitted")
   end
   local guest <const> = t:session { user = "guest", rules = "allow web_any /web" }
-  t:refused(guest:start("web_any.call", get), "or permission to call `pay_any.get`")
+  t:refused(guest:start("web_any.call", get), "requires permission to call `pay_any.get`")
 end)
 
 test("a denial suggests a single function, and never one of the caller's own", function(t)
   local pay <const> = begin(t)
   local web <const> = t:session { user = "web", rules = "allow pay_any.get /web" }
-  t:refused(web:start("pay_any.get", { path = "/pay/a" }), "or permission to call `pay_any.get`")
+  t:refused(web:start("pay_any.get", { path = "/pay/a" }), "requires permission to call `pay_any.get`")
   local why <const> = pay:start("pay_any.get", { path = "/other/a" }):error().message
   t:ok(why:find("`read` permission on /other/a", 1, true) and not why:find("pay_any"), why)
 end)

@@ -34,10 +34,10 @@ void script_result_deny(struct script_result *out, const struct permission_reque
         return;
     }
     buf_printf(&out->message,
-               "requires the `%s` permission on %.*s, or permission to call `%s` on the "
-               "path given in the call",
-               needed.word, (int) needed.path.len, (const char *) needed.path.ptr,
-               who->recipe);
+               "requires permission to call `%s` on the path given in the call: add the "
+               "rule `allow %s PATH`. The call lacked the `%s` permission on %.*s",
+               who->recipe, who->recipe, needed.word, (int) needed.path.len,
+               (const char *) needed.path.ptr);
 }
 
 int txn_allowed(struct resolver *r)

@@ -151,8 +151,7 @@ def a_denied_call_names_the_permission_of_its_recipe() -> None:
         User("cy", "allow lock /mine").call("lock.acquire", path="/theirs")
         raise AssertionError("the call was allowed")
     except Refused as error:
-        assert error.message.endswith(
-            "or permission to call `lock` on the path given in the call"), error
+        assert "add the rule `allow lock PATH`" in error.message, error
 
 
 run()

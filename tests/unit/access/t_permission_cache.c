@@ -515,8 +515,8 @@ static void a_denial_names_the_first_missing_permission_and_a_recipe_that_would_
     } cases[] = {
         { "", "/a", PERMISSION_READ, "requires the `read` permission on /a" },
         { "r", "/b", PERMISSION_WRITE,
-          "requires the `write` permission on /b, or permission to call `r` on the path "
-          "given in the call" },
+          "requires permission to call `r` on the path given in the call: add the rule "
+          "`allow r PATH`. The call lacked the `write` permission on /b" },
         { "r", "/a", PERMISSION_READ | PERMISSION_ALONE,
           "requires the `read` permission on /a" },
         { "r", "/tidelock", PERMISSION_READ,
