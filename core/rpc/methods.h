@@ -390,7 +390,8 @@ enum method_needs {
       "consistency levels as `get`. It needs no session and is not written to the replicated " \
       "log. If the function tries to write or wait, the query fails with `read_only`.\n\n" \
       "If the arguments have a `path` and the value is a map with `more = true`, the result has " \
-      "a `snapshot` of that subtree for the following pages, as in `children`.\n\n" \
+      "a `snapshot` of that subtree for the following pages, as in `children`. If `more` is a " \
+      "cursor, as from `tx:page`, pass `snapshot = 0` in the first request.\n\n" \
       "If the option `explain` is true, the server performs a dry run: it reports what a call " \
       "of the function would do, but changes nothing. The result is then `{explained, zxid}`, " \
       "where `explained` is a map with these fields:\n\n" \

@@ -96,13 +96,9 @@ uint64_t packed_list(struct reader *r)
     return h.kind == HEAD_LIST && h.number <= reader_left(r) ? h.number : 0;
 }
 
-struct reader packed_field(struct bytes map, struct bytes name)
+struct reader packed_field_anywhere(struct bytes map, struct bytes name)
 {
-    enum {
-        SEARCHED_BYTES_MAX = 128 << 10
-    }; /* enough for the 64 paths of lock.acquire_all */
-    struct reader r = reader_of(
-        bytes_of(map.ptr, map.len < SEARCHED_BYTES_MAX ? map.len : SEARCHED_BYTES_MAX));
+    struct reader r = reader_of(map);
     const struct head h = read_head(&r);
 
     for (uint64_t i = 0; h.kind == HEAD_MAP && i < h.number && !r.bad; i++) {
@@ -110,4 +106,12 @@ struct reader packed_field(struct bytes map, struct bytes name)
         skip(&r);
     }
     return reader_of(BYTES_LIT(""));
+}
+
+struct reader packed_field(struct bytes map, struct bytes name)
+{
+    const size_t searched_max = 128 << 10; /* enough for the 64 paths of lock.acquire_all */
+
+    if (map.len > searched_max) map.len = searched_max;
+    return packed_field_anywhere(map, name);
 }

@@ -7,6 +7,8 @@
 
 /* Returns a reader at the value of this key. It is empty if the map has no such key. */
 struct reader packed_field(struct bytes map, struct bytes name);
+/* The same, but it also searches beyond the first 128 KiB. */
+struct reader packed_field_anywhere(struct bytes map, struct bytes name);
 
 /* These consume one value, or the head of a list. */
 struct bytes packed_path(struct reader *r); /* null unless it is a valid path */

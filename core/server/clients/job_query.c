@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/resolver/locks/fields.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/job_finish.h"
 #include "core/server/clients/listing_pages.h"
@@ -26,12 +27,14 @@ static bool is_pinnable(struct bytes path)
     return path_check(path) == 0 && !path_is_root(path) && !path_is_reserved(path);
 }
 
-/* Looks for `more = true` without decoding the value. A false match only costs an unused pin. */
-static bool has_more(struct bytes value)
+/* The cursor of tx:page() counts only for a caller that has asked for a snapshot. */
+static bool has_more(const struct job *j, struct bytes value)
 {
-    const struct bytes pattern = BYTES_LIT("more\xc3");
+    enum { PACKED_TRUE = 0xc3 };
+    struct reader more = packed_field_anywhere(value, BYTES_LIT("more"));
 
-    return value.len > 0 && memmem(value.ptr, value.len, pattern.ptr, pattern.len) != NULL;
+    if (reader_left(&more) == 0) return false;
+    return *more.at == PACKED_TRUE || (j->wants_snapshot && packed_text(&more).len > 0);
 }
 
 static bool answer(struct job *j, struct buf *out)
@@ -52,7 +55,7 @@ static bool answer(struct job *j, struct buf *out)
     if (!queries_run(driver_queries(j->conn->service->driver), &query, &result))
         return false;
     j->code = result.code;
-    const bool more = result.code == 0 && has_more(result.value);
+    const bool more = result.code == 0 && has_more(j, result.value);
 
     j->snapshot = listing_page_end(&page, more, more && is_pinnable(path));
     result.zxid = page.zxid;

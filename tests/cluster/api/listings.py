@@ -116,4 +116,22 @@ def a_recipe_gets_all_children_or_an_error():
     same(reader.call("query", "app.count", {"limit": 10000})["value"], 10000)
 
 
+@rule
+def a_query_gets_a_snapshot_only_if_it_pages():
+    source = b"""return { page = function(tx, a) return tx:page(a.path, a.after, 1) end,
+                          echo = function(_, a) return a end }"""
+    Session(cluster.addresses).write("create", "/tidelock/recipes/pages", source, parents=True)
+    for name in "ab":
+        writer.call("create", "/p/" + name, b"", parents=True)
+    assert not reader.call("query", "pages.page", {"path": "/p"}).get("snapshot")
+    assert not reader.call("query", "pages.echo", {"path": "/p", "anymore": True}).get("snapshot")
+    large = {"path": "/p", "items": "x" * 200000, "more": True}
+    assert reader.call("query", "pages.echo", large)["snapshot"]
+    first = reader.call("query", "pages.page", {"path": "/p"}, snapshot=0)
+    writer.call("delete", "/p/b")
+    second = reader.call("query", "pages.page", {"path": "/p", "after": first["value"]["more"]},
+                         snapshot=first["snapshot"])
+    same([node["name"] for node in second["value"]["nodes"]], ["b"])
+
+
 run()

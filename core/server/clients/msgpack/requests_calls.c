@@ -114,6 +114,7 @@ int requests_query(struct requests *q, struct rpc_values *v, struct job *j)
     job_build_query(j, &query);
     query_set_subtree(j, rpc_bytes(rpc_member(v->QUERY.args.any, "path")));
     j->snapshot = v->QUERY.snapshot.number;
+    j->wants_snapshot = v->QUERY.snapshot.given;
     j->explains = v->QUERY.explain.number != 0;
     return 0;
 }
