@@ -66,7 +66,7 @@ class Fence {
 
 /**
  * Starts the block of `await using`, and returns the function that ends it. Such a block shares its context with the code
- * after it, and perhaps with its caller, so only the client's fence fails its writes.
+ * after it, and perhaps with its caller, so only the client's fence fails its writes, and other clients ignore it.
  */
 function nameInWaits (grant) {
   const fence = Object.assign(new Fence(grant), { isWeak: true })
@@ -113,7 +113,7 @@ function enclosingGrants (core, isAcquisition = false, onlyItsOwn = false) {
   for (const { grant, isLifted, hasEnded, isWeak } of core.isClosed ? NONE : fences()) {
     const theirs = grant.client[getCore]()
     const isForeign = theirs.fence !== core.fence
-    if (isForeign && (onlyItsOwn || (core.founding && core.founding !== theirs.founding))) continue
+    if (isForeign && (onlyItsOwn || isWeak || (core.founding && core.founding !== theirs.founding))) continue
     if ((isLifted && grant[holding].isReleased) || (isAcquisition && hasEnded) || (isWeak && (hasEnded || !grant.held))) continue
     const isTaken = grant.loss || (!grant.held && (grant[holding].isRecalled || !isLifted))
     // The leader decides for a client that has not learned its cluster's ID yet.

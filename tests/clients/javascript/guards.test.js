@@ -127,6 +127,13 @@ test('`await using` is part of a deadlock, and its loss does not fence the code 
   await client.withLock('/using-again', () => client.create('/after-using'))
 })
 
+test('another client can wait for the lock of an `await using` that shares its context', async () => {
+  const held = await client.lock('/using-beside', { delay: 0 })
+  const dispose = held[asyncDispose]
+  await Promise.all([other.withLock('/using-beside', () => {}), sleep(50).then(() => lose(held))])
+  await assert.rejects(dispose(), { code: 'lock_lost' })
+})
+
 test('a web handler reports success after its own release, but not after a loss', async t => {
   const middleware = client.lockRequest(request => request.url)
   const web = createServer((request, response) => middleware(request, response, async () => {
