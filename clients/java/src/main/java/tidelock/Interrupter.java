@@ -38,7 +38,7 @@ final class Interrupter {
         }
     }
 
-    /** Runs on the working thread. If the interrupt has ended a wait for a future, the future's job is still running. */
+    /** Runs on the working thread. If the interrupt has ended a wait for a future, its job is still running. */
     void failed(Throwable failure) {
         if (failure instanceof TidelockException
                 || !(failure instanceof InterruptedException || failure.getCause() instanceof InterruptedException)) {
