@@ -70,6 +70,8 @@ static int restore_newest(const struct offsite *scratch, const struct offsite_ru
     if (status == 0) status = offsite_download_archive(scratch, t, &backup);
     if (status != 0) return status;
     snprintf(path, sizeof path, "%s/%s", scratch->backups, name);
+    report_note(t->o->command, "rehearsing in %s; the next lines concern only that copy",
+                scratch->backups);
     setenv("TIDELOCK_PROGRAM", program_of_server(), 1);
     setenv(HOST_INSTALLING, "0", 1); /* omits the advice about starting the server */
     return offsite_run_to_file(t, "tidelockd restore",

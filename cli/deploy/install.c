@@ -41,6 +41,7 @@ enum {
     CHECK_MS = 1000, /* between checks of the unit and of the other hosts */
     REPORT_MS = 3000,    /* until the server has looked at its files again (boot_check.h) */
     RETRYING_MS = 10000, /* several of systemd's attempts to start the server */
+    SILENT_MS = 10000,   /* a longer wait is announced */
     BUNDLE_BYTES_MAX = 16 << 20,
 };
 
@@ -117,6 +118,8 @@ static int lock_host(const struct options *o)
         return file_fail(o, "create", HOST_ETC);
     const int fd = open(HOST_ETC, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0)
+        report_note(o->command, "waiting for another installation on this host to finish");
     return fd >= 0 && flock(fd, LOCK_EX) == 0 ? CLI_OK : file_fail(o, "lock", HOST_ETC);
 }
 
@@ -289,7 +292,7 @@ static int await_leader(const struct host *h, struct buf *absent)
 {
     const uint64_t until_ms =
         clock_now_ms() + options_number(&h->o, FLAG_TIMEOUT, LEADER_MS);
-    uint64_t check_ms = clock_now_ms() + CHECK_MS;
+    uint64_t check_ms = clock_now_ms() + CHECK_MS, note_ms = clock_now_ms() + SILENT_MS;
     struct probe p;
 
     while (!host_probe(h, &p) || p.leader == 0) {
@@ -301,6 +304,11 @@ static int await_leader(const struct host *h, struct buf *absent)
             return CLI_FAILED;
         }
         if ((p.node != 0 && find_absent(h, absent)) || find_awaited(h, absent)) break;
+        if (clock_now_ms() >= note_ms) {
+            report_note(h->o.command,
+                        "waiting for a leader; `journalctl -u tidelockd` shows the cause");
+            note_ms = UINT64_MAX;
+        }
         check_ms = clock_now_ms() + CHECK_MS;
     }
     return CLI_OK;
