@@ -157,6 +157,19 @@ bool backup_lock_expects_upload(struct backup_lock *t)
     return t->held && read_record(t, BACKUP_LAST).uploaded != 0;
 }
 
+int64_t backup_lock_last_time_s(struct backup_lock *t, uint64_t founding)
+{
+    struct fetched_node n = { 0 };
+
+    if (!t->held || fetch_node(t->o, &t->remote, &n, "%s", BACKUP_LAST) != 0) return 0;
+    const struct bytes json = buf_bytes(&n.data);
+    const uint64_t time_ms =
+        last_backup_is_foreign(json, founding) ? 0 : last_backup_number(json, "time_ms");
+
+    buf_fini(&n.data);
+    return (int64_t) (time_ms / 1000);
+}
+
 struct rehearsal backup_lock_rehearsal(struct backup_lock *t)
 {
     return t->held ? read_record(t, BACKUP_LAST).rehearsal : (struct rehearsal){ 0 };

@@ -26,6 +26,8 @@ struct backup_lock {
 int backup_lock_take(struct backup_lock *t, const struct options *o, bool *saved);
 /* Whether the cluster's latest backup was uploaded. False without the lock. */
 bool backup_lock_expects_upload(struct backup_lock *t);
+/* The time of the latest backup under this cluster ID. 0 if there is none, or without the lock. */
+int64_t backup_lock_last_time_s(struct backup_lock *t, uint64_t founding);
 /* Records the backup as completed and releases the lock. `text` contains the JSON members of
  * the record. If `text` is NULL, a failure is recorded instead. */
 void backup_lock_end(struct backup_lock *t, const char *text);

@@ -21,6 +21,7 @@
 
 enum {
     PATH_ROOM = 4096,
+    DEFAULT_EVERY_MS = 3600 * 1000,
     REHEARSE_EVERY_MS = 23 * 3600 * 1000 /* a daily job may be early */
 };
 
@@ -119,6 +120,52 @@ static void rehearse_if_due(struct scheduled *s, struct offsite *offsite,
              last.time_ms, last.commands, last.time_ms == 0);
 }
 
+/* Finds out whether the newest upload is from another cluster that still runs, such as a drill's
+ * copy of this one. Only an upload that this cluster has not recorded is downloaded. */
+static bool find_rival(struct scheduled *s, struct offsite *offsite,
+                       const struct offsite_run *t, struct catalog_entry *rival)
+{
+    const int64_t last_s = backup_lock_last_time_s(&s->lock, s->head.founding);
+    const uint64_t every_s =
+        options_number(s->o, FLAG_BACKUP_EVERY, DEFAULT_EVERY_MS) / 1000;
+    char path[PATH_ROOM];
+
+    if (last_s == 0 || offsite_list(offsite, t) != 0 || offsite_count(offsite) == 0)
+        return false;
+    const struct offsite_backup *newest = offsite_at(offsite, 0);
+
+    if (newest->time_s <= last_s || newest->time_s + 2 * (int64_t) every_s < time(NULL))
+        return false;
+    snprintf(path, sizeof path, "%s/%s", offsite->backups, newest->name);
+    const bool was_here = access(path, F_OK) == 0;
+
+    (void) offsite_download_backup(offsite, t, newest->name);
+    *rival = catalog_examine(offsite->backups, newest->name);
+    if (!was_here) (void) unlink(path); /* a restore on this host must not find it */
+    return rival->state == CATALOG_BACKUP && rival->founding != s->head.founding;
+}
+
+/* A restore takes the newest upload, which must be the original's. A restored copy has higher
+ * zxids, and stops uploading. The job fails in both clusters, so that `doctor` reports it. */
+static int upload_unless_copy(struct scheduled *s, struct offsite *offsite,
+                              const struct offsite_run *t, const char *command)
+{
+    struct catalog_entry rival;
+
+    if (!find_rival(s, offsite, t, &rival))
+        return offsite_upload(offsite, t, command, s->name);
+    const bool is_uploaded =
+        s->head.zxid < rival.zxid && offsite_upload(offsite, t, command, s->name) == 0;
+
+    report_note(s->o->command,
+                "another cluster (ID %016" PRIx64 ") has uploaded %s to this cluster's "
+                "location, so a restore could use the wrong data. Stop one cluster or give "
+                "it its own location, and delete its uploads. %s was %s",
+                rival.founding, rival.name, s->name,
+                is_uploaded ? "uploaded" : "not uploaded");
+    return CLI_CONFLICT;
+}
+
 static int upload(struct scheduled *s, const char *command)
 {
     const struct offsite_run t =
@@ -127,7 +174,7 @@ static int upload(struct scheduled *s, const char *command)
 
     offsite_init(&offsite, s->o->text[FLAG_BACKUP_DIR]);
     const int status = offsite_is_set(&offsite)
-                           ? offsite_upload(&offsite, &t, command, s->name)
+                           ? upload_unless_copy(s, &offsite, &t, command)
                            : offsite_run_upload(&t, command, s->path);
 
     if (status == 0 && offsite_is_set(&offsite)) rehearse_if_due(s, &offsite, &t, command);
