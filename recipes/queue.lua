@@ -21,6 +21,7 @@
 --                                        next run. At <time> it is postponed, or queued if no
 --                                        record names it: 0.5.0 drops that field of a record
 --           <path>/.meta/dead/<id>       a dead letter: an item that has used up its attempts
+--           <path>/.meta/workers/<worker>/<token>  ephemeral; the item that one session of a worker claimed
 -- Invariant U1  An item that was added is taken once, or is there.
 --           U2  Items of one priority are taken in the order in which they were added,
 --               lower priorities first. An item that is given back unused keeps its position.
@@ -481,9 +482,15 @@ local function isolation_left(tx, record, since)
   return (since or tx:now()) + doubled(ISOLATION_MS, record.losses - SUSPECT_LOSSES) - tx:now()
 end
 
--- A claim of the caller's session. The places of its waiting calls are passed a queue at a time.
-local function other_claim(tx, path)
-  local node = tx:owned()
+-- A claim of the caller's worker. The places of its waiting calls are passed a queue at a time.
+local function other_claim(tx, path, worker)
+  local node = worker and tx:first(path .. "/.meta/workers/" .. worker)
+  while node do
+    local claim <const> = path .. "/claims/" .. tx:get(node)
+    if tx:exists(claim) then return claim end
+    node = tx:next(node)
+  end
+  node = tx:owned()
   for _ = 1, OWNED_LOOKS_MAX do
     if not node or node:find("./claims/%d%d%d%-%d+$") then return node end
     local line <const> = node:match("^(.+/calls/)[%w.%-]+$") or node:match("^(.+/queue/)%d+$")
@@ -529,7 +536,8 @@ local function serve(tx, args, give, claims)
   if item then
     if mine then tx:leave(path) end
     local record <const> = tracked and record_of(tx, path, name_of(item))
-    local other <const> = claims and (tracked or args.lease or args.max_attempts) and other_claim(tx, path)
+    local other <const> = claims and (tracked or args.lease or args.max_attempts) and
+                          other_claim(tx, path, args.worker)
     local left_ms <const> = other and keep_apart(tx, path, record, other) or 0
     if left_ms <= 0 then return give(tx, args, item, record, other) end
     if args.try then return nil end
@@ -594,9 +602,12 @@ local function claim_it(tx, args, item, record, other)
   record = record or (lease or args.max_attempts) and track(tx, path, found.item, 0)
   if record then
     record.attempts, record.node, record.unused = record.attempts + 1, "/claimed/" .. found.item, nil
-    record.limit, record.alone, record.since = args.max_attempts, not (other or args.shared) or nil, nil
+    record.limit, record.alone, record.since = args.max_attempts, not other or nil, nil
     save(tx, path, record)
     found.id, found.attempts = record.id, record.attempts
+  end
+  if args.worker and has_tracked(tx, path) then
+    tx:create(("%s/.meta/workers/%s/%d"):format(path, args.worker, tx.zxid), found.item, EPHEMERAL)
   end
   return found
 end
@@ -612,8 +623,8 @@ queue.about.claim = {
     lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
               doc = "The milliseconds after which the worker loses its claim." },
     max_attempts = MAX_ATTEMPTS,
-    shared = { "boolean?", doc = "True if the worker runs other items in other sessions, so that a crash is no " ..
-                                 "proof against this one." },
+    worker = { "name?", doc = "A name for a process that opens a session for each item. Its sessions count as one " ..
+                              "after a crash." },
   },
   result = { "record?", doc = "Nil if you passed `try = true` and no item was immediately available.", fields = {
     item = "string",

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -27,12 +28,19 @@ struct item {
 
 static void pack_claim(struct buf *params, const struct options *o)
 {
-    pack_map(params,
-             2U + options_given(o, FLAG_CLAIM_LEASE) + options_given(o, FLAG_MAX_ATTEMPTS));
+    const bool has_siblings = options_number(o, FLAG_CONCURRENCY, 1) > 1;
+    char host[HOST_NAME_MAX + 1] = "", worker[sizeof host + 16];
+
+    (void) gethostname(host, sizeof host - 1);
+    snprintf(worker, sizeof worker, "%d@%s", (int) getppid(), host);
+    pack_map(params, 1U + has_siblings + options_given(o, FLAG_CLAIM_LEASE) +
+                         options_given(o, FLAG_MAX_ATTEMPTS));
     pack_cstr(params, "path");
     pack_cstr(params, o->words[0]);
-    pack_cstr(params, "shared");
-    pack_bool(params, options_number(o, FLAG_CONCURRENCY, 1) > 1);
+    if (has_siblings) {
+        pack_cstr(params, "worker");
+        pack_cstr(params, worker);
+    }
     if (options_given(o, FLAG_MAX_ATTEMPTS)) {
         pack_cstr(params, "max_attempts");
         pack_uint(params, o->number[FLAG_MAX_ATTEMPTS]);

@@ -422,6 +422,24 @@ for position = 1, 4 do
   end)
 end
 
+test("a crash of a worker with a session for each item makes a dead letter only of its cause", function(t)
+  local finished <const> = {}
+  for _, value in ipairs { "valid", "poison", "valid" } do add(t, value, { max_attempts = 1 }) end
+  for _ = 1, 40 do
+    local sessions <const>, claims <const>, crashes = { t:session(), t:session(), t:session() }, {}, false
+    for i, session in ipairs(sessions) do
+      claims[i] = session:call("queue.claim", { path = "/q", try = true, worker = "w" })
+      crashes = crashes or claims[i] and claims[i].value == "poison"
+    end
+    for i, session in ipairs(sessions) do
+      if claims[i] and not crashes then finished[#finished + 1] = session:call("queue.done", claims[i]).done end
+      session:close()
+    end
+    t:advance(500)
+  end
+  t:equal({ finished, state(t).dead, dead(t).items[1].value }, { { true, true }, 1, "poison" })
+end)
+
 for name, rules in pairs { admin = "allow admin /", queue = { "allow queue /q", "allow queue /a" } } do
   test("a crash in another queue of a worker with " .. name .. " uses no attempt", function(t)
     local ann <const> = t:session { user = "ann", rules = rules }
