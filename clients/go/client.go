@@ -49,6 +49,10 @@ type Options struct {
 	// cluster. The range is 1 second to 10 minutes, and the default is 10 seconds.
 	Session time.Duration
 
+	// Lease is how long the client's grants stay held after [Client.Keep] or a renewal. The range is 1
+	// second to 30 days.
+	Lease time.Duration
+
 	// ReopenSession opens a new session whenever the current session expires. Grants and ephemeral
 	// nodes are not restored. Connect sets it unless NoReopen or NoSession is set.
 	ReopenSession bool

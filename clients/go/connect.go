@@ -293,6 +293,9 @@ func (h *handshake) open(s *Session) error {
 	}
 	s.opening = true
 	timeout := Map{"timeout_ms": milliseconds(c.dialer.sessionTimeout)}
+	if c.Lease != 0 {
+		timeout["lease_ms"] = milliseconds(c.Lease)
+	}
 	result, sent, err := h.callUnlocked("session.open", timeout)
 	s.opening = false
 	c.changed.notify()

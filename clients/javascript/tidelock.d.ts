@@ -26,6 +26,8 @@ export interface ConnectOptions {
   cluster?: string | undefined
   /** The session timeout in milliseconds, or `false` for a client that only reads and watches. Default: 10000. */
   session?: number | false | undefined
+  /** The milliseconds for which the grants stay held after `keep` or a renewal, up to 30 days. */
+  lease?: number | undefined
   /** With `false`, all writes fail after an expiry until `openSession`. Default: true. */
   reopenSession?: boolean | undefined
   /** Stays on the current server although another listed server is much nearer. Default: false. */
@@ -71,6 +73,9 @@ export interface Guard {
   readonly path: string
   readonly token: number
 }
+
+/** A renewed lease, which can be a `guard`. `token` is the highest token of its grants. */
+export type Lease = readonly Guard[] & { readonly token: number }
 
 /**
  * As a `guard`, this exempts a write from the client's fence and from the enclosing blocks. An acquisition passes it if
@@ -297,6 +302,13 @@ export class Client extends EventEmitter {
    */
   close (options?: Limits): Promise<void>
   [Symbol.asyncDispose] (): Promise<void>
+
+  /** Leaves all grants in a lease of the option `lease`, closes the client, and resolves to the lease's secret handle. */
+  keep (options?: Limits): Promise<string>
+  /** Restarts the time of a lease. Fails with `guard_failed` if it has ended or has lost a grant. */
+  renewLease (handle: string, options?: Limits): Promise<Lease>
+  /** Ends a lease, and resolves to whether it still had all of its grants. */
+  releaseLease (handle: string, options?: Limits): Promise<boolean>
 
   /** Fails with `no_node` if the node does not exist. */
   get (path: string, options?: ReadOptions): Promise<NodeData>

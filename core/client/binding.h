@@ -15,6 +15,9 @@ struct guard_context {
 /* The result borrows `context`. It can be a call's guard, or `held` of an acquisition. */
 const tl_guard *guard_of_context(struct guard_context *context);
 uint64_t client_cluster_id(tl_client *c);
+uint32_t client_lease_ms(tl_client *c);
+/* The session has become a lease, so nothing more is sent in it. The client must be closed next. */
+void client_leave_session(tl_client *c);
 
 enum hold_state { HOLD_RELEASED, HOLD_ENDED, HOLD_FENCES };
 

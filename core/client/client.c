@@ -288,6 +288,8 @@ static const char *options_wrong(const tl_options *o)
         (session_ms < SESSION_TIMEOUT_MIN_MS || session_ms > SESSION_TIMEOUT_MAX_MS)) {
         return "session_timeout_ms must be 0 (the default) or between 1000 and 600000";
     }
+    if (o->lease_ms != 0 && (o->lease_ms < 1000 || o->lease_ms > UINT64_C(2592000000)))
+        return "the option `lease_ms` must be 0, or 1 second to 30 days";
     if (o->reads < TL_READS_STRONG || o->reads > TL_READS_BOUNDED) {
         return "the option `reads` must be one of the TL_READS_ constants";
     }
@@ -315,6 +317,7 @@ static tl_client *client_new(const tl_options *o)
     c->timeout_ms = o->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : o->timeout_ms;
     c->has_session = o->session_timeout_ms != 0;
     c->reopens = o->no_reopen == 0;
+    c->lease_ms = (uint32_t) o->lease_ms;
     if (job_guards != NULL) c->job_guards = text_dup(job_guards);
     c->reads = o->reads;
     c->max_lag_ms = o->max_lag_ms;
@@ -350,6 +353,7 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
     const struct client_core_config config = { .cluster = o->cluster,
                                                .name = o->name,
                                                .session_timeout_ms = o->session_timeout_ms,
+                                               .lease_ms = c->lease_ms,
                                                .replaces = *former,
                                                .seed = os_seed() };
 

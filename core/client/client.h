@@ -87,6 +87,7 @@ struct tl_client {
 
     struct local local; /* the server, when it is within this process */
     struct session_file session_file;
+    uint32_t lease_ms;
     int file_code; /* why the session could not be noted there; 0 = it could */
 
     pthread_t thread;

@@ -200,7 +200,8 @@ typedef struct tl_options {
     tl_log_fn on_log;                     /* a callback like any other; NULL: no logging */
     void *log_ctx;
     uint64_t no_reopen;                   /* 1: after an expiry, writes fail until tl_reopen_session() */
-    uint64_t reserved[7];                 /* zero */
+    uint64_t lease_ms;                    /* for tl_keep(): 1 second to 30 days; 0: none */
+    uint64_t reserved[6];                 /* zero */
 } tl_options;
 
 /* `access` names the access file that `tidelock user add` wrote: the servers' addresses (used when
@@ -717,6 +718,25 @@ int tl_config_put(tl_client *c, const char *path, const void *data, size_t len,
  * stored; TL_REFUSED: that one is not kept. To be told of each: tl_config_open(). */
 int tl_config_get(tl_client *c, const char *path, uint64_t version, char **data,
                   size_t *len, uint64_t *number);
+
+/* --- leases --- */
+
+enum { TL_HANDLE_MAX = 64 };
+
+/* Leaves all grants of the client in a lease of options.lease_ms, shuts the client down, and writes
+ * the lease's secret handle. tl_close() is still due. After an error, the client stays open. */
+int tl_keep(tl_client *c, char handle[TL_HANDLE_MAX]);
+
+typedef struct tl_lease {
+    uint64_t token;        /* the highest of its grants */
+    const tl_guard *guard; /* covers all of them */
+} tl_lease;
+
+/* Restarts the time of a lease. TL_GUARD_FAILED: it has ended, or has lost a grant. `lease` may be
+ * NULL; one tl_free() frees all of *lease. */
+int tl_lease_renew(tl_client *c, const char *handle, tl_lease **lease);
+/* Ends a lease. *was_held: it still had all of its grants; may be NULL. */
+int tl_lease_release(tl_client *c, const char *handle, bool *was_held);
 
 /* --- recipes --- */
 

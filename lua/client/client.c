@@ -334,6 +334,22 @@ static int client_drain(lua_State *L)
     return 0;
 }
 
+static int client_lease(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    lua_pushinteger(L, tl == NULL ? 0 : client_lease_ms(tl));
+    return 1;
+}
+
+static int client_leave(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    if (tl != NULL) client_leave_session(tl);
+    return 0;
+}
+
 static int client_cluster(lua_State *L)
 {
     tl_client *tl = client_open(L, 1);
@@ -433,7 +449,7 @@ static tl_options connect_options(lua_State *L)
     static const char *const names[] = { "servers",      "cluster",    "session",
                                          "session_file", "timeout_ms", "prefix",
                                          "reads",        "max_lag_ms", "tls", "name", "access",
-                                         "reopen_session", "ignore_distance", "log",
+                                         "reopen_session", "ignore_distance", "log", "lease_ms",
                                          NULL };
     tl_options o = { 0 };
 
@@ -448,6 +464,7 @@ static tl_options connect_options(lua_State *L)
     o.no_reopen = lua_getfield(L, 1, "reopen_session") != LUA_TNIL &&
                   !option_flag(L, 1, "reopen_session");
     lua_pop(L, 1);
+    o.lease_ms = (uint64_t) option_integer(L, 1, "lease_ms", 0, UINT32_MAX);
     o.ignore_distance = option_flag(L, 1, "ignore_distance");
     o.session_file = option_text(L, 1, "session_file");
     o.cluster = option_text(L, 1, "cluster");
@@ -545,6 +562,7 @@ void client_setup(lua_State *L, int module, int shared, int native)
         { "cluster_id", client_cluster },    { "reopen_session", client_reopen_for_loop },
         { "hold_state", client_hold_state }, { "mark_block", client_mark_block },
         { "release_expired", client_release_expired },
+        { "lease_ms", client_lease },        { "leave_session", client_leave },
         { NULL, NULL },
     };
     static const luaL_Reg methods[] = {

@@ -1,7 +1,7 @@
 # The Lua module, `require "tidelock"`. A stock Lua interpreter loads it, so it does not link
 # liblua, and exports only luaopen_tidelock. Its Lua sources are embedded like the recipes.
 set(lua_parts checks.lua loops.lua guards.lua view.lua grant.lua commit.lua tidelock.lua
-              configuration.lua queues.lua worker.lua registries.lua event_loop.lua) # in the order of loading
+              configuration.lua queues.lua worker.lua registries.lua leases.lua event_loop.lua) # in the order of loading
 list(TRANSFORM lua_parts PREPEND lua/client/)
 set(lua_half ${PROJECT_BINARY_DIR}/lua_client_shipped.c)
 add_custom_command(

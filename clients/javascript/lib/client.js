@@ -78,6 +78,23 @@ class Client extends EventEmitter {
   async close (options) { await this[getCore]().close(checkOptions(options)) }
   [asyncDispose] () { return this.close() }
 
+  // Leases
+
+  async keep (options) {
+    const { handle } = await this.call('_lease.keep', { ttl: this[getCore]().leaseMs }, options)
+    await this[getCore]().closeWithoutSession()
+    return handle
+  }
+
+  async renewLease (handle, options) {
+    const { token, guards } = await call(this[getCore](), '_lease.renew', { handle }, options, OWN)
+    return Object.assign(guards.map(([path, each]) => ({ path, token: each })), { token })
+  }
+
+  async releaseLease (handle, options) {
+    return (await call(this[getCore](), '_lease.release', { handle }, options, OWN)).released
+  }
+
   // Nodes
 
   async get (path, options) {

@@ -87,6 +87,7 @@ class Core {
       const timeout = duration('session', options.session ?? DEFAULT_TIMEOUT_MS)
       this.sessionInfo.timeout = Math.ceil(Math.min(timeout, Number.MAX_SAFE_INTEGER))
     }
+    this.leaseMs = options.lease === undefined ? undefined : Math.ceil(duration('lease', options.lease))
     this.prefix = new Prefix(options.prefix ?? '')
     this.reporter = options.telemetry ? new Reporter(this, options.telemetry) : null
     this.#connector = new Connector(this, options)
@@ -216,6 +217,14 @@ class Core {
       adopt(this.#close(limits))
     }
     return waitFor(Promise.race([this.#closing, dismissal]), limits).catch(() => {})
+  }
+
+  /** The session has become a lease, so nothing more is sent in it. */
+  closeWithoutSession () {
+    const closed = this.close()
+    this.session?.stop()
+    if (this.session) this.sessionEnded('it has become a lease', false)
+    return closed
   }
 
   // Callbacks of the connector, the dispatcher and the session.
@@ -362,7 +371,8 @@ class Core {
     if (!this.#wantsSession && this.#sessionWaiters.size === 0) return
     const sentAt = now()
     const cancelLimit = link.expectResponse(RESPONSE_LIMIT_MS)
-    this.#opening = link.ask('session.open', { timeout_ms: this.sessionInfo.timeout })
+    const lease = this.leaseMs === undefined ? {} : { lease_ms: this.leaseMs }
+    this.#opening = link.ask('session.open', { timeout_ms: this.sessionInfo.timeout, ...lease })
       .then(opened => this.#opened(link, new Session(this, opened, sentAt)), error => this.#openFailed(link, error))
       .finally(() => {
         cancelLimit()

@@ -24,8 +24,8 @@ from .mutexes import Mutex
 from .recipes import Config, Counter, Queue, Registry
 from .registrations import AsyncRegistration, Registration
 from .telemetry import HoldEvent, LossEvent, RequestEvent, TelemetryEvent, WaitEvent
-from .values import (Data, DeadLetter, Event, Leader, LoopStatus, Member, MemberState, MirrorNode,
-                     MirrorStats, Node, State, Status, Version)
+from .values import (Data, DeadLetter, Event, Leader, Lease, LoopStatus, Member, MemberState,
+                     MirrorNode, MirrorStats, Node, State, Status, Version)
 from .watches import Follower, Watch
 
 __version__ = "0.6.0"
@@ -42,7 +42,7 @@ __all__ = [
     "AsyncMirror", "Mirror", "MirrorNode", "MirrorStats",
     "AsyncMutex", "AsyncRegistration", "LoopStatus", "MemberState", "Mutex", "Registration",
     "Status", "HoldEvent", "LossEvent", "RequestEvent", "TelemetryEvent", "WaitEvent",
-    "UNGUARDED", "Deadlock", "AsyncPartition", "Partition",
+    "UNGUARDED", "Deadlock", "AsyncPartition", "Partition", "Lease",
 ]
 
 if _typing.TYPE_CHECKING:

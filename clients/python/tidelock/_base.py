@@ -49,8 +49,9 @@ class BaseClient:
     def __init__(self, servers: Servers, access: File, cluster: str, session: Optional[float],
                  timeout: float, request_timeout: Optional[float], reopen_session: bool,
                  name: str, ignore_distance: bool, lazy: bool, prefix: str,
-                 credentials: Credentials, telemetry: Optional[TelemetryHook]) -> None:
-        self._options = ops.client_options(session, reopen_session, timeout, request_timeout)
+                 credentials: Credentials, telemetry: Optional[TelemetryHook],
+                 lease: Optional[float]) -> None:
+        self._options = ops.client_options(session, reopen_session, timeout, request_timeout, lease)
         self._bound = None
         self._bare = Guards(outer=_guards.outer_locks(), is_write=True, is_bare=True)
         self._given = servers, access, credentials

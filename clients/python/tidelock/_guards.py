@@ -19,6 +19,7 @@ from ._core.prefix import Prefix
 from ._core.request import Guards
 from ._pools import pass_to_jobs
 from .errors import Error, make_error
+from .values import Lease
 
 if TYPE_CHECKING:
     from ._base import BaseClient, BaseGrant
@@ -46,9 +47,9 @@ IMPLICIT = GuardMode.IMPLICIT
 UNGUARDED = GuardMode.UNGUARDED
 """As a `guard`, this exempts a call from the client's fence and from the enclosing blocks."""
 
-OneGuard = Union[HasToken, Tuple[str, int]]
+OneGuard = Union[HasToken, Lease, Tuple[str, int]]
 Guard = Union[OneGuard, Sequence[OneGuard], GuardMode]
-"""A grant, a ``(path, token)`` pair, a list of these, or `UNGUARDED`."""
+"""A grant, a lease, a ``(path, token)`` pair, a list of these, or `UNGUARDED`."""
 OPTED_OUT = Guards(is_unguarded=True)
 
 
@@ -232,6 +233,8 @@ def of_acquisition(client: BaseClient, guard: Guard) -> Guards:
 def _explicit(prefix: Prefix, guard: Any) -> List[Tuple[str, int]]:
     if hasattr(guard, "_hold"):  # it has full paths, even if its client has another prefix
         return [(path, _token(guard)) for path in guard._hold.paths]
+    if isinstance(guard, Lease):
+        return list(guard.guards)
     if hasattr(guard, "token"):
         return [_node(prefix, path, guard.token)
                 for path in getattr(guard, "paths", None) or [guard.path]]

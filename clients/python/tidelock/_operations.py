@@ -16,8 +16,9 @@ from ._core.prefix import PATH
 from ._core.request import NO_GUARDS, Batch, Control, Guards, Request, Write, cleanup_call
 from ._core.timers import clock
 from ._guards import is_in_block, lift
+from ._guards import OPTED_OUT
 from .errors import Error, copy_error, make_error, name_subject
-from .values import Data, DeadLetter, Leader, Member, Node, Version
+from .values import Data, DeadLetter, Leader, Lease, Member, Node, Version
 
 T = TypeVar("T")
 Operation = Generator[Request, Any, T]
@@ -45,7 +46,9 @@ def deadline(timeout: Optional[float]) -> Optional[float]:
 
 
 def client_options(session: Optional[float], reopen_session: bool, timeout: float,
-                   request_timeout: Optional[float]) -> Options:
+                   request_timeout: Optional[float], lease: Optional[float]) -> Options:
+    if lease is not None and not 1 <= seconds("lease", lease, "config") <= 30 * 86400:
+        raise make_error("bad_option", f"a lease must last 1 second to 30 days, not {lease!r}")
     session_s = seconds("session", session or 0, "config")
     if session and not SESSION_S_MIN <= session_s <= SESSION_S_MAX:
         raise make_error("bad_option", f"the session timeout must be {SESSION_S_MIN} to "
@@ -54,7 +57,7 @@ def client_options(session: Optional[float], reopen_session: bool, timeout: floa
         request_timeout = seconds("request_timeout", request_timeout, "config")
     return Options(math.ceil(session_s * 1000), reopen_session is not False and session_s > 0,
                    math.inf if timeout is None else seconds("timeout", timeout, "config"),
-                   request_timeout)
+                   request_timeout, math.ceil((lease or 0) * 1000))
 
 
 def _check_data(data: object) -> None:
@@ -227,6 +230,20 @@ def _update(function: str, args: Dict[str, Any], guard: Guards,
     request = write_request("call", (function, args), {}, guard, timeout)
     request.may_wait = False
     return (yield request)["value"]
+
+
+def keep(ttl_ms: int, guard: Guards, timeout: Optional[float]) -> Operation[str]:
+    return as_text((yield from _update("_lease.keep", {"ttl": ttl_ms}, guard, timeout))["handle"])
+
+
+def renew_lease(handle: str, timeout: Optional[float]) -> Operation[Lease]:
+    value = yield from _update("_lease.renew", {"handle": handle}, OPTED_OUT, timeout)
+    return Lease(value["token"], [(as_text(path), token) for path, token in value["guards"]])
+
+
+def release_lease(handle: str, timeout: Optional[float]) -> Operation[bool]:
+    value = yield from _update("_lease.release", {"handle": handle}, OPTED_OUT, timeout)
+    return bool(value["released"])
 
 
 def _query_request(function: str, args: Any, options: Dict[str, Any],

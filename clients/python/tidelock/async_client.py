@@ -29,7 +29,7 @@ from .async_watches import AsyncFollower, AsyncWatch
 from .errors import make_error
 from .mirrors import AsyncMirror
 from .telemetry import TelemetryHook
-from .values import Data, Leader, Node, State
+from .values import Data, Leader, Lease, Node, State
 
 T = TypeVar("T")
 C = TypeVar("C", bound="AsyncClient")
@@ -48,10 +48,10 @@ class AsyncClient(BaseClient):
                  request_timeout: Optional[float] = None, reopen_session: bool = True,
                  name: str = "", ignore_distance: bool = False, lazy: bool = False,
                  prefix: str = "", credentials: Credentials = None,
-                 telemetry: Optional[TelemetryHook] = None) -> None:
+                 telemetry: Optional[TelemetryHook] = None, lease: Optional[float] = None) -> None:
         super().__init__(servers, access, cluster, session, timeout, request_timeout,
                          reopen_session, name, ignore_distance, lazy, prefix, credentials,
-                         telemetry)
+                         telemetry, lease)
         self._driver: Optional[LoopDriver] = None
         self._listeners: Dict[Callable[[State], None], None] = {}  # for the next engine
 
@@ -101,6 +101,25 @@ class AsyncClient(BaseClient):
         driver = self._driver
         if driver and not driver.forked and not driver.loop.is_closed():
             await driver.close()
+
+    async def keep(self, *, timeout: Optional[float] = None) -> str:
+        """Leaves all grants in a lease, closes the client, and returns the lease's secret handle.
+
+        The client needs the option `lease`. After an error, it stays open.
+        """
+        handle = await self._run(ops.keep(self._options.lease_ms, self._guard(), timeout))
+        driver = self._current()
+        driver.post(driver.engine.stop)
+        await self._root().close()
+        return handle
+
+    async def renew_lease(self, handle: str, *, timeout: Optional[float] = None) -> Lease:
+        """Restarts a lease's time. Raises `GuardFailed` if it has ended or has lost a grant."""
+        return await self._run(ops.renew_lease(handle, timeout))
+
+    async def release_lease(self, handle: str, *, timeout: Optional[float] = None) -> bool:
+        """Ends a lease, and returns whether it still had all of its grants."""
+        return await self._run(ops.release_lease(handle, timeout))
 
     async def __aenter__(self: C) -> C:
         await self.connect()

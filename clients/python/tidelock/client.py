@@ -28,7 +28,7 @@ from .mirrors import Mirror
 from .mutexes import Mutex
 from .recipes import Config, Counter, Queue, Registry
 from .telemetry import TelemetryHook
-from .values import Data, Leader, Node, State
+from .values import Data, Leader, Lease, Node, State
 from .watches import Follower, Watch
 
 T = TypeVar("T")
@@ -52,6 +52,7 @@ class Client(BaseClient):
         telemetry: A function that receives the events of `tidelock.telemetry`.
         cluster: The cluster's name. Servers of another cluster are rejected.
         session: The session timeout, or None for a client that only reads and watches.
+        lease: How long the grants stay held after `keep` or a renewal, up to 30 days.
         timeout: How long to wait for the first server.
         request_timeout: The default `timeout` of calls.
         reopen_session: With False, all writes fail after an expiry until `connect`.
@@ -68,10 +69,10 @@ class Client(BaseClient):
                  reopen_after_fork: bool = False, name: str = "",
                  ignore_distance: bool = False, lazy: bool = False,
                  prefix: str = "", credentials: Credentials = None,
-                 telemetry: Optional[TelemetryHook] = None) -> None:
+                 telemetry: Optional[TelemetryHook] = None, lease: Optional[float] = None) -> None:
         super().__init__(servers, access, cluster, session, timeout, request_timeout,
                          reopen_session, name, ignore_distance, lazy, prefix, credentials,
-                         telemetry)
+                         telemetry, lease)
         self._reopen_after_fork = reopen_after_fork
         self._successors: Dict[int, ThreadDriver] = {}  # by process ID
         self._driver: Optional[ThreadDriver] = None
@@ -120,6 +121,25 @@ class Client(BaseClient):
         self._is_closed = True
         if self._driver and not self._driver.forked:
             self._driver.close()
+
+    def keep(self, *, timeout: Optional[float] = None) -> str:
+        """Leaves all grants in a lease, closes the client, and returns the lease's secret handle.
+
+        The client needs the option `lease`. After an error, it stays open.
+        """
+        handle = self._run(ops.keep(self._options.lease_ms, self._guard(), timeout))
+        driver = self._current()
+        driver.post(driver.engine.stop)
+        self._root().close()
+        return handle
+
+    def renew_lease(self, handle: str, *, timeout: Optional[float] = None) -> Lease:
+        """Restarts a lease's time. Raises `GuardFailed` if it has ended or has lost a grant."""
+        return self._run(ops.renew_lease(handle, timeout))
+
+    def release_lease(self, handle: str, *, timeout: Optional[float] = None) -> bool:
+        """Ends a lease, and returns whether it still had all of its grants."""
+        return self._run(ops.release_lease(handle, timeout))
 
     def __enter__(self: C) -> C:
         return self

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import enum
-from typing import Any, Dict, List, Literal, NamedTuple, Optional, Union
+from typing import Any, Dict, List, Literal, NamedTuple, Optional, Tuple, Union
 
 Data = Union[str, bytes, bytearray, memoryview, None]
 """The data of a node. Text is stored as UTF-8, and is read back as bytes."""
@@ -17,6 +17,13 @@ class Node(NamedTuple):
     version: int
     token: int
     stat: Dict[str, Any]
+
+
+class Lease(NamedTuple):
+    """A renewed lease, which can be a `guard`. `token` is the highest token of its grants."""
+
+    token: int
+    guards: List[Tuple[str, int]]
 
 
 class MirrorNode(NamedTuple):

@@ -48,8 +48,11 @@ static int put_versioned(struct command *m, int code, char *data, size_t len,
     return put_number(m, code, version);
 }
 
+static tl_lease *lease; /* the last one that was renewed */
+
 static const tl_guard *guard_of(const char *key, tl_guard *room)
 {
+    if (key != NULL && strcmp(key, "lease") == 0) return lease->guard;
     if (key != NULL && strcmp(key, "unguarded") == 0) return TL_UNGUARDED;
     if (key != NULL && strncmp(key, "view:", strlen("view:")) == 0) key += strlen("view:");
     const struct grant *g = grant_find(key);
@@ -265,6 +268,7 @@ static int run_connect(struct command *m)
                                      .no_reopen = member_of(where, "reopen").type ==
                                                       MSGPACK_OBJECT_BOOLEAN &&
                                                   !option(where, "reopen"),
+                                     .lease_ms = option(where, "lease_ms"),
                                      .prefix = text_of(m, member_of(where, "prefix")),
                                      .ignore_distance = option(where, "ignore_distance"),
                                      .on_log = option(where, "log") != 0 ? on_log : NULL,
@@ -276,6 +280,34 @@ static int run_connect(struct command *m)
 static int run_tasks(struct command *m)
 {
     return put_number(m, 0, 0);
+}
+
+/* --- leases --- */
+
+static int run_keep(struct command *m)
+{
+    char handle[TL_HANDLE_MAX];
+    const int code = tl_keep(client, handle);
+
+    put_text(&m->out, handle);
+    return code;
+}
+
+static int run_renew_lease(struct command *m)
+{
+    tl_free(lease);
+    const int code = tl_lease_renew(client, text(m, 0), &lease);
+
+    return put_number(m, code, code == 0 ? (int64_t) lease->token : 0);
+}
+
+static int run_release_lease(struct command *m)
+{
+    bool was_held;
+    const int code = tl_lease_release(client, text(m, 0), &was_held);
+
+    put_flag(&m->out, was_held);
+    return code;
 }
 
 /* --- nodes and calls --- */
@@ -758,6 +790,9 @@ static const struct {
     COMMAND(give_back_unused),
     COMMAND(connect),
     COMMAND(close),
+    COMMAND(keep),
+    COMMAND(renew_lease),
+    COMMAND(release_lease),
     COMMAND(tasks),
     COMMAND(create),
     COMMAND(get),

@@ -43,6 +43,7 @@ public final class Driver {
     private static final Logger LOGGER = Logger.getLogger("tidelock");
 
     private final Map<Object, Thread> running = new ConcurrentHashMap<>();
+    private volatile tidelock.Lease lease;
     private final Map<Object, Tidelock.Grant> grants = new ConcurrentHashMap<>();
     private final Map<Object, Stream> streams = new ConcurrentHashMap<>();
     private final Map<Object, BlockingQueue<Object>> tells = new ConcurrentHashMap<>();
@@ -287,6 +288,9 @@ public final class Driver {
             case "tasks" -> {
                 return Thread.activeCount();
             }
+            case "keep", "renew_lease", "release_lease" -> {
+                return runLease(c, name, args);
+            }
             case "within" -> {
                 return run(c.withTimeout(ms(args.get(0))), (String) args.get(1), args.subList(2, args.size()));
             }
@@ -300,6 +304,14 @@ public final class Driver {
         return null;
     }
 
+    private Object runLease(Tidelock c, String name, List<?> args) {
+        if (name.equals("renew_lease")) {
+            lease = c.renewLease((String) args.get(0));
+            return lease.token;
+        }
+        return name.equals("keep") ? c.keep() : c.releaseLease((String) args.get(0));
+    }
+
     private Object runAt(Tidelock c, String name, String path, List<?> args) throws InterruptedException {
         Object second = args.size() > 1 ? args.get(1) : null;
         Object third = args.size() > 2 ? args.get(2) : null;
@@ -309,10 +321,7 @@ public final class Driver {
             case "set" -> through(c, args.get(3))
                     .set(path, second, third == null ? Map.of() : Map.of("version", third), guard(args.get(3)));
             case "children" -> c.children(path);
-            case "mirror_get" -> {
-                Mirror.Node node = mirror.get(path);
-                yield Arrays.asList(node.data(), node.mzxid());
-            }
+            case "mirror_get" -> describe(mirror.get(path));
             case "mirror_exists" -> mirror.exists(path);
             case "mirror_children" -> mirror.children(path);
             case "mirror" -> openMirror(c, path, second, (Long) third, (Boolean) args.get(3));
@@ -412,6 +421,9 @@ public final class Driver {
         }
         if (options.get("reopen") instanceof Boolean reopens && !options.get("session_ms").equals(0L)) {
             builder.reopenSession(reopens);
+        }
+        if (options.get("lease_ms") != null) {
+            builder.lease(ms(options.get("lease_ms")));
         }
         builder.prefix((String) options.get("prefix"));
         LOGGER.setLevel(Boolean.TRUE.equals(options.get("log")) ? Level.ALL : Level.OFF);
@@ -566,8 +578,12 @@ public final class Driver {
     }
 
     private Map<String, Object> guard(Object key) {
-        return key == null || isView(key) ? Map.of() : key.equals("null") ? null
+        return key == null || isView(key) ? Map.of() : key.equals("null") ? null : key.equals("lease") ? lease.guard()
                 : key.equals("unguarded") ? WriteOptions.unguarded() : grants.get(key).guard();
+    }
+
+    private static List<Object> describe(Mirror.Node node) {
+        return Arrays.asList(node.data(), node.mzxid());
     }
 
     private static List<Object> describe(Tidelock.Node node) {

@@ -135,7 +135,7 @@ const commands = {
     const ignoreDistance = more.ignore_distance
     client = await connect({
       servers, session: session === 0 ? false : session, timeout, cluster, access, reopenSession: reopen, ignoreDistance,
-      prefix: more.prefix
+      prefix: more.prefix, lease: more.lease_ms
     })
     const events = openStream('session')
     client.on('expired', () => events.put(['expired'])).on('opened', () => events.put(['opened']))
@@ -145,6 +145,11 @@ const commands = {
     if (!key || grants.get(key).signal.aborted) return closing.close()
     return new Promise(resolve => grants.get(key).signal.addEventListener('abort', () => resolve(closing.close())))
   },
+  keep: limits => client.keep(limits),
+  async renew_lease (limits, handle) {
+    return grants.set('lease', await client.renewLease(handle, limits)).get('lease').token
+  },
+  release_lease: (limits, handle) => client.releaseLease(handle, limits),
   block (_, id, key) {
     const body = new Body(id)
     return grants.get(key).use(async grant => await body.run(grant) === 'return' && grant.done ? grant.done() : undefined)

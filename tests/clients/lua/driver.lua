@@ -80,7 +80,7 @@ function commands.connect(_, where)
   local is_ca <const> = where.access and not has_credentials(where.access)
   connection = { servers = where.servers, cluster = where.cluster, session = where.session_ms,
                  timeout_ms = where.timeout_ms, reopen_session = where.reopen, prefix = where.prefix,
-                 ignore_distance = where.ignore_distance,
+                 ignore_distance = where.ignore_distance, lease_ms = where.lease_ms,
                  log = function(event) return where.log and emit_event("log", event.event, event) end,
                  access = not is_ca and where.access or "", tls = is_ca and where.access or "" }
   c = must(tidelock.open(connection))
@@ -142,6 +142,21 @@ end
 
 function commands.set(scope, path, data, version, guard)
   return must(writer_of(guard):set(path, data, { scope = scope, version = version, guard = guard_of(guard) })).version
+end
+
+function commands.keep()
+  local handle <const> = must(c:keep())
+  stop_polling()
+  return handle
+end
+
+function commands.renew_lease(_, handle)
+  grants.lease = must(c:renew_lease(handle))
+  return grants.lease.token
+end
+
+function commands.release_lease(_, handle)
+  return (must(c:release_lease(handle)))
 end
 
 function commands.delete(scope, path)

@@ -184,6 +184,8 @@ class Commands:
                        ignore_distance=where.get("ignore_distance", False))
         if "reopen" in where:
             options["reopen_session"] = where["reopen"]
+        if "lease_ms" in where:
+            options["lease"] = seconds(where["lease_ms"])
         log_events.is_enabled, self.bodies = where.get("log", False), {}
         logging.getLogger("tidelock").setLevel("DEBUG" if log_events.is_enabled else "WARNING")
         if BLOCKING:
@@ -213,6 +215,16 @@ class Commands:
         self.grants[key].on_lost(lambda _: (client.close(), closed.put()) if BLOCKING
                                  else asyncio.ensure_future(close_async()))
         await closed.items.get()
+
+    async def keep(self):
+        return await invoke(self.client.keep)
+
+    async def renew_lease(self, handle):
+        lease = self.grants["lease"] = await invoke(self.client.renew_lease, handle)
+        return lease.token
+
+    async def release_lease(self, handle):
+        return await invoke(self.client.release_lease, handle)
 
     def new_body(self, number):
         body = self.bodies[number] = Body(number, self.client)
@@ -365,7 +377,7 @@ class Commands:
         return await self.acquire("lock", path, {"wait_ms": wait_ms})
 
     async def lead(self, path, value, wait_ms):
-        return self.keep(path, await invoke(self.client.lead, path, value, wait=seconds(wait_ms)))
+        return self.store(path, await invoke(self.client.lead, path, value, wait=seconds(wait_ms)))
 
     async def acquire(self, kind, path, options):
         key, wait = options.pop("as", path), seconds(options.pop("wait_ms", None))
@@ -373,9 +385,9 @@ class Commands:
             if name + "_ms" in options:
                 options[name] = seconds(options.pop(name + "_ms"))
         if kind == "upgrade":
-            return self.keep(key, await invoke(self.grants[path].upgrade, wait=wait))
+            return self.store(key, await invoke(self.grants[path].upgrade, wait=wait))
         if kind == "join":
-            return self.keep(key, await invoke(self.client.registry(path).join, **options))
+            return self.store(key, await invoke(self.client.registry(path).join, **options))
         path = options.pop("paths", path)
         if "." in kind:
             kind, path = "acquire", kind
@@ -385,11 +397,11 @@ class Commands:
         else:
             options["wait"] = wait
         if kind != "claim":
-            return self.keep(key, await invoke(getattr(self.client, name), path, **options))
+            return self.store(key, await invoke(getattr(self.client, name), path, **options))
         claim = await invoke(getattr(self.client.queue(path), name), **options)
-        return claim and [*self.keep(key, claim), claim.data]
+        return claim and [*self.store(key, claim), claim.data]
 
-    def keep(self, key, grant):
+    def store(self, key, grant):
         if grant:
             self.grants[key] = grant
         return grant and [grant.path, grant.token]
@@ -510,7 +522,7 @@ class Commands:
 
         @contextlib.contextmanager
         def reported(term):
-            stream.put("elected", path, self.keep(path, term)[1])
+            stream.put("elected", path, self.store(path, term)[1])
             try:
                 yield
             finally:

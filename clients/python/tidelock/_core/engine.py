@@ -38,6 +38,7 @@ class Options(NamedTuple):
     reopen_session: bool
     timeout: float
     request_timeout: Optional[float]
+    lease_ms: int = 0  # 0: the session cannot become a lease
 
 
 class Engine:

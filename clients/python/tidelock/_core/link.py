@@ -154,7 +154,9 @@ class Link:
         self.opening = True
         self.timers.cancel(connection.heartbeat)
         self.expect_response(connection)
-        connection.upkeep("session.open", {"timeout_ms": self.engine.options.session_ms},
+        options = self.engine.options
+        lease = {"lease_ms": options.lease_ms} if options.lease_ms else {}
+        connection.upkeep("session.open", {"timeout_ms": options.session_ms, **lease},
                           then=functools.partial(self._opened, connection, clock()))
 
     def _servers(self) -> List[str]:

@@ -22,6 +22,7 @@ type held struct {
 var (
 	current atomic.Pointer[tidelock.Client]
 	grants  sync.Map
+	renewed atomic.Pointer[tidelock.KeptGrants]
 )
 
 func grantAt(key any) held {
@@ -59,6 +60,8 @@ func guard(key any) tidelock.Option {
 		return omitted
 	case "unguarded":
 		return tidelock.Unguarded()
+	case "lease":
+		return renewed.Load().Guard()
 	case "null":
 		return (*tidelock.Grant)(nil).Guard()
 	}
@@ -95,6 +98,14 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 		}
 		c.Close()
 		return nil, nil
+	case "keep":
+		return c.Keep(ctx)
+	case "renew_lease":
+		lease, err := c.RenewLease(ctx, path)
+		renewed.Store(&lease)
+		return lease.Token, err
+	case "release_lease":
+		return c.ReleaseLease(ctx, path)
 	case "within":
 		ctx, cancel := context.WithTimeout(ctx, duration(args[0]))
 		defer cancel()
@@ -123,12 +134,13 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 func connect(ctx context.Context, options tidelock.Map) error {
 	ctx, cancel := context.WithTimeout(ctx, duration(options["timeout_ms"]))
 	defer cancel()
+	leaseMs, _ := options["lease_ms"].(int64)
 	c, err := tidelock.Connect(ctx, tidelock.Options{
 		Servers: text(options["servers"]), Access: text(options["access"]), Cluster: text(options["cluster"]),
 		Session: duration(options["session_ms"]), NoSession: duration(options["session_ms"]) == 0,
 		ReopenSession: options["reopen"] == true, NoReopen: options["reopen"] == false, Prefix: text(options["prefix"]),
 
-		IgnoreDistance: options["ignore_distance"] == true, Logger: eventLogger{options["log"] == true},
+		IgnoreDistance: options["ignore_distance"] == true, Logger: eventLogger{options["log"] == true}, Lease: duration(leaseMs),
 	})
 	if err == nil {
 		forget(&tells)

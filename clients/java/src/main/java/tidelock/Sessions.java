@@ -136,7 +136,8 @@ final class Sessions {
                 wanted &= settings.reopens() || expiry == null;
             }
             engine.terminateIfDone();
-        }, Map.of("timeout_ms", settings.sessionMs()));
+        }, settings.leaseMs() == 0 ? Map.of("timeout_ms", settings.sessionMs())
+                : Map.of("timeout_ms", settings.sessionMs(), "lease_ms", settings.leaseMs()));
     }
 
     private void opened(Connection link, Session session) {
@@ -227,6 +228,13 @@ final class Sessions {
         if (session != null) {
             abandon(session);
         }
+    }
+
+    /** The session has become a lease, so nothing more is sent in it. */
+    void leave() {
+        wanted = false;
+        engine.holds.endAll(Engine.closed());
+        current = null;
     }
 
     private void abandon(Session session) {

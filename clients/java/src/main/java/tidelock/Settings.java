@@ -15,7 +15,7 @@ import java.util.function.Supplier;
  */
 record Settings(String servers, String access, String tls, String defaultServers, String cluster, String name,
         long sessionMs, SessionMode mode, boolean ignoreDistance, Supplier<String> credentials, Prefix prefix,
-        Telemetry telemetry) {
+        Telemetry telemetry, long leaseMs) {
     private static final int NAME_LENGTH_MAX = 63;
 
     /** When the client opens sessions. */

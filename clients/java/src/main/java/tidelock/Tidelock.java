@@ -904,6 +904,42 @@ public final class Tidelock implements AutoCloseable {
     }
 
     /**
+     * Leaves all grants of the client in a {@linkplain TidelockBuilder#lease lease}, and closes the client. After an
+     * error, the client stays open.
+     *
+     * @return the lease's secret handle
+     */
+    public String keep() {
+        Engine engine = calls.engine();
+        Object lease = calls.call("_lease.keep", Map.of("ttl", engine.settings.leaseMs()), Map.of());
+        synchronized (engine) {
+            engine.sessions.leave();
+        }
+        engine.shutdown.run();
+        return Values.text(lease, "handle");
+    }
+
+    /**
+     * Restarts the time of a lease. It fails with {@code guard_failed} if the lease has ended or has lost a grant.
+     *
+     * @param handle from {@link #keep}
+     * @return the lease, which can guard writes
+     */
+    public Lease renewLease(String handle) {
+        return new Lease(calls.upkeep("_lease.renew", Map.of("handle", handle), Map.of()));
+    }
+
+    /**
+     * Ends a lease.
+     *
+     * @param handle from {@link #keep}
+     * @return whether it still had all of its grants
+     */
+    public boolean releaseLease(String handle) {
+        return Values.flag(calls.upkeep("_lease.release", Map.of("handle", handle), Map.of()), "released");
+    }
+
+    /**
      * {@return a value in MessagePack}
      *
      * @param value as for the arguments of {@link #call}

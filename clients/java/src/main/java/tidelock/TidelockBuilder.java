@@ -26,6 +26,7 @@ public final class TidelockBuilder {
     private Duration session = Duration.ofSeconds(10);
     private Duration connectTimeout = Duration.ofSeconds(10);
     private Duration timeout;
+    private long leaseMs;
     private Settings.SessionMode mode = Settings.SessionMode.AFTER_EACH_EXPIRY;
     private boolean ignoreDistance = !Settings.first(Settings.variable("TIDELOCK_IGNORE_DISTANCE"), "0").equals("0");
 
@@ -148,6 +149,17 @@ public final class TidelockBuilder {
     }
 
     /**
+     * Sets how long the client's grants stay held after {@link Tidelock#keep} or a renewal.
+     *
+     * @param timeToLive 1 second to 30 days
+     * @return this builder
+     */
+    public TidelockBuilder lease(Duration timeToLive) {
+        leaseMs = Math.max(1, Calls.millis(timeToLive));
+        return this;
+    }
+
+    /**
      * Opens a new session whenever one has expired, which is the default.
      *
      * @return this builder
@@ -247,7 +259,7 @@ public final class TidelockBuilder {
                 : Calls.nanos(session) + TIMEOUT_BEYOND_SESSION.toNanos();
         var engine = new Engine(new Settings(servers, Settings.first(access), Settings.first(tls),
                 Settings.variable("TIDELOCK_SERVERS"), cluster, name, sessionMs, mode, ignoreDistance, credentials,
-                Prefix.of(prefix), telemetry));
+                Prefix.of(prefix), telemetry, leaseMs));
         engine.activate();
         TidelockException failure;
         try {
