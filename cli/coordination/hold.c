@@ -10,6 +10,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "cli/commands.h"
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
 #include "cli/common/guards.h"
@@ -40,6 +41,7 @@ struct holding {
     size_t paths_count;
     bool lists_paths;               /* its result has `paths` */
     struct buf release, result;     /* of a declared grant: a function's name, and JSON; both end with NUL */
+    char handle[64];                /* of the lease, with --keep */
     bool is_no_grant;               /* the function has returned something else */
     int64_t remaining_ms; /* of the maximum hold time, counted from asked_ms; -1: no limit */
     uint64_t asked_ms;
@@ -657,6 +659,7 @@ static void take_handle(void *ctx, const msgpack_object *result)
     const struct bytes handle = rpc_bytes(rpc_member(value, "handle"));
     struct buf grant = h->result;
 
+    snprintf(h->handle, sizeof h->handle, "%.*s", (int) handle.len, (const char *) handle.ptr);
     h->result = (struct buf){ 0 };
     buf_printf(&h->result, h->o->json ? "{\"handle\":\"%.*s\"" : "%.*s", (int) handle.len,
                (const char *) handle.ptr);
@@ -669,9 +672,11 @@ static void take_handle(void *ctx, const msgpack_object *result)
     buf_fini(&grant);
 }
 
-/* --keep: turns the session into a lease, and prints its handle. */
+/* --keep: turns the session into a lease, and prints its handle. If that fails, nobody could release it. */
 static int keep_in_lease(struct holding *h)
 {
+    const unsigned long long session = client_core_session(h->remote.connection.core);
+    struct options unlock = *h->o;
     struct ask a;
 
     ask_init_call(&a, h->o, "_lease.keep", 1);
@@ -679,9 +684,16 @@ static int keep_in_lease(struct holding *h)
     pack_uint(&a.params, h->o->number[FLAG_LEASE]);
     const int code = ask_send_once(&a, &h->remote, take_handle, h);
 
+    if (code == ERR_PENDING || code == ERR_TIMEOUT || code == ERR_UNREACHABLE || code == ERR_NO_QUORUM)
+        report_note(h->o->command, "the lock may stay held: run `tidelock session end %llu`", session);
     if (code != 0) return fail(h, code, h->remote.message);
     client_core_leave_session(h->remote.connection.core);
-    return report_write(h->o->command, buf_bytes(&h->result));
+    const int status = report_write(h->o->command, buf_bytes(&h->result));
+
+    unlock.words[0] = h->handle;
+    unlock.json = false;
+    if (status != CLI_OK) (void) command_unlock(&unlock);
+    return status;
 }
 
 /* Whoever does not wait gets no token; whoever has waited in vain, a time-out. What has to

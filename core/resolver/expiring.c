@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/kv/pause.h"
 #include "core/resolver/inside.h"
+#include "core/resolver/sessions/sessions.h"
 #include "core/tree/containers.h"
 #include "core/tree/grant_record.h"
 #include "core/tree/path.h"
@@ -144,12 +145,15 @@ static bool node_expire(struct resolver *r, struct bytes path)
     const bool is_record = bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
     const bool emptied =
         is_record ? containers_deferred_directory(path, &n).len == 0 : node_is_container(&n);
+    const uint64_t lease = lease_of_record(r, path, &n);
 
     tx_expire(&r->tx, path);
     MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
     if (is_put_off(r)) return true;
     if (txn_awaits_recall(r)) return false;
-    txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
+    if (lease != 0) session_mark_ended(&r->tx, lease);
+    if (txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 }) == 0 && lease != 0)
+        ending_of_lease(r, lease);
     return true;
 }
 

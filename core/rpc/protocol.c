@@ -144,7 +144,21 @@ static const char losses[] =
     "| `grant_stopping [session, path, czxid]` | Sent after `grant.watch`, when a recipe asks the holder of a grant to stop, and again for each `grant.watch` of that grant. |\n"
     "\n"
     "Missed notifications are not resent. After reconnecting, call `session.attach`, which\n"
-    "shows whether the session has ended, and then `grant.watch` for each grant.\n";
+    "shows whether the session has ended, and then `grant.watch` for each grant.\n"
+    "\n"
+    "## Leases\n"
+    "\n"
+    "To create a [lease](../concepts/sessions.md#leases), open a session with `lease_ms`, acquire grants in it, and `call`\n"
+    "the function `_lease.keep`. Then drop the session without closing it. Its further requests fail with\n"
+    "`session_expired`. Call the other two functions in any session, or in none.\n"
+    "\n"
+    "| Function | Argument | Result | Errors |\n"
+    "|---|---|---|---|\n"
+    "| `_lease.keep` | `{ttl}`, at most `lease_ms` | `{handle, ttl, token, guards}` | `guard_failed` without a grant; `refused` if a grant would end first; `too_large` beyond 100 ephemeral nodes, or one grant with its own release function |\n"
+    "| `_lease.renew` | `{handle}` | The same | `guard_failed` if the lease has ended or lost a node; `refused` as above; `not_permitted` for another user |\n"
+    "| `_lease.release` | `{handle}` | `{released}`, false after a loss | `not_permitted` |\n"
+    "\n"
+    "`guards` lists the lease's nodes in the form of the option `guard`, and `token` is their highest token.\n";
 
 static const char leases[] =
     "\n"

@@ -368,6 +368,12 @@ void ending_found(struct resolver *r, uint64_t id)
     ending_queue(r, e);
 }
 
+void ending_of_lease(struct resolver *r, uint64_t id)
+{
+    expiry_remove(r->sessions->expiry, id);
+    ending_queue(r, ending_new(r, &(struct asker){ .session = id }, true));
+}
+
 void endings_clear(struct resolver *r)
 {
     while (!list_empty(&r->sessions->endings))

@@ -240,16 +240,73 @@ static bool fence_passes(struct resolver *r, const struct request *q)
     return true;
 }
 
-/* Leases leave their user room for one more session, in which it can release them. */
+/* The release function of the grant's recipe, or no bytes. Borrowed. */
+static struct bytes own_release(struct resolver *r, struct lease_node n)
+{
+    struct grant_record record;
+    struct grant_giver giver;
+
+    if (!grant_record_find(&r->pending.view, n.path, n.token, &record))
+        return BYTES_LIT("");
+    struct reader givers = reader_of(record.givers);
+
+    return grant_giver_next(&givers, &giver) && giver.nodes.len > 0 ? giver.release
+                                                                    : BYTES_LIT("");
+}
+
+static size_t count_own_releases(struct resolver *r, const struct kept_session *l)
+{
+    struct lease_node n;
+    size_t count = 0;
+
+    for (struct reader nodes = nodes_of(l); next_node(&nodes, &n);)
+        count += own_release(r, n).len > 0;
+    return count;
+}
+
+/* A success promises the whole time to live, because no process is left to notice an earlier end.
+ * True: the request was rejected. */
+static bool rejects_early_end(struct resolver *r, const struct asker *a,
+                              const struct kept_session *l)
+{
+    const uint64_t end_ms = r->tx.clock_ms + r->tx.clock_lag_ms + ttl_of(l);
+    struct grant_record record;
+    struct lease_node each;
+    struct buf why = { 0 };
+    struct node n;
+
+    for (struct reader nodes = nodes_of(l); why.len == 0 && next_node(&nodes, &each);) {
+        const bool stops =
+            grant_record_find(&r->pending.view, each.path, each.token, &record) &&
+            record.revoke_ms != 0;
+        const bool ends = node_read_head(&r->pending.view, each.path, &n) &&
+                          n.life == NODE_LEASED && n.expires < end_ms;
+
+        if (!stops && !ends) continue;
+        buf_printf(&why, "%.*s %s: finish the work and release it", (int) each.path.len,
+                   (const char *) each.path.ptr,
+                   stops ? "is being revoked"
+                         : "has a time limit that ends before the lease would");
+    }
+    if (why.len == 0) return false;
+    txn_refuse(r, a, ERR_REFUSED, buf_bytes(&why), -1);
+    buf_fini(&why);
+    return true;
+}
+
+/* Leases leave their user room for one more session, in which it can release them. A release is one
+ * step, so it can afford only one run of a recipe. */
 static void keep(struct resolver *r, const struct asker *a, const struct request *q,
                  uint64_t ttl_ms, struct kept_session *l)
 {
-    (void) lease_read(r, a->session, l);
+    if (lease_read(r, a->session, l)) {
+        refuse(r, a, ERR_REFUSED, "the session is a lease already");
+        return;
+    }
     if (ttl_ms < LEASE_TTL_MIN_MS || ttl_ms > l->session.lease_bound_ms) {
         refuse(r, a, ERR_BAD_PARAMS,
                "the session was not opened for a lease of this length: use the client's "
-               "option "
-               "`lease`, once all servers run version 0.6.0 or later");
+               "option `lease`, once all servers run version 0.6.0 or later");
         return;
     }
     buf_put_uint(&l->record, ttl_ms);
@@ -258,13 +315,16 @@ static void keep(struct resolver *r, const struct asker *a, const struct request
     static_assert(LEASE_NODES_MAX == 100, "the message says so");
     if (count == 0 || !fence_passes(r, q))
         refuse(r, a, ERR_GUARD_FAILED, "the session holds no grant, or has lost one");
-    else if (count > LEASE_NODES_MAX)
-        refuse(r, a, ERR_TOO_LARGE, "a lease can keep at most 100 ephemeral nodes");
+    else if (count > LEASE_NODES_MAX || count_own_releases(r, l) > 1)
+        refuse(r, a, ERR_TOO_LARGE,
+               "a lease can keep at most 100 ephemeral nodes, and one grant whose recipe "
+               "has a release function of its own");
     else if (r->hooks->waiting_calls(r, a->session) > 0)
         refuse(r, a, ERR_REFUSED, "the session still has waiting calls");
     else if (r->full)
         refuse(r, a, ERR_DISK_FULL, "there is no disk space to store a lease");
-    else if (session_is_admitted(r, a)) store_and_answer(r, a, l);
+    else if (!rejects_early_end(r, a, l) && session_is_admitted(r, a))
+        store_and_answer(r, a, l);
 }
 
 static void renew(struct resolver *r, const struct asker *a, const struct kept_session *l)
@@ -272,15 +332,16 @@ static void renew(struct resolver *r, const struct asker *a, const struct kept_s
     const struct bytes lost = first_lost(r, l);
     struct buf why = { 0 };
 
-    if (lost.ptr == NULL) {
-        renewal_by_request(
-            r, l->session.id); /* a leader of 0.5.0 would act on its idle marker */
+    if (lost.ptr != NULL) {
+        buf_printf(&why, "the lease has lost %.*s", (int) lost.len,
+                   (const char *) lost.ptr);
+        txn_refuse(r, a, ERR_GUARD_FAILED, buf_bytes(&why), -1);
+        buf_fini(&why);
+    } else if (!rejects_early_end(r, a, l)) {
+        /* A leader of 0.5.0 would act on its idle marker. */
+        renewal_by_request(r, l->session.id);
         store_and_answer(r, a, l);
-        return;
     }
-    buf_printf(&why, "the lease has lost %.*s", (int) lost.len, (const char *) lost.ptr);
-    txn_refuse(r, a, ERR_GUARD_FAILED, buf_bytes(&why), -1);
-    buf_fini(&why);
 }
 
 /* --- release --- */
@@ -312,21 +373,14 @@ static void put_release_arguments(struct resolver *r, struct buf *out,
     buf_fini(&paths);
 }
 
-/* If the grant's recipe has a release function of its own, runs it as the holder. Whatever a failed
- * release leaves goes with the session. */
+/* Runs the function as the holder. As in the libraries, what a failed release leaves is deleted. */
 static void run_own_release(struct resolver *r, const struct asker *a,
                             const struct kept_session *l, struct lease_node n)
 {
     const struct asker holder = { .session = l->session.id, .by = a->by };
     struct buf name = { 0 }, args = { 0 };
-    struct grant_record record;
-    struct grant_giver giver;
 
-    if (!grant_record_find(&r->pending.view, n.path, n.token, &record)) return;
-    struct reader givers = reader_of(record.givers);
-
-    if (!grant_giver_next(&givers, &giver) || giver.nodes.len == 0) return;
-    buf_put_bytes_raw(&name, giver.release);
+    buf_put_bytes_raw(&name, own_release(r, n));
     put_release_arguments(r, &args, l, n);
     struct request q = { .kind = REQUEST_CALL,
                          .function = buf_bytes(&name),
@@ -366,10 +420,12 @@ static void release(struct resolver *r, const struct asker *a, const struct kept
     const uint64_t zxid = r->zxid;
     struct lease_node n;
 
-    for (struct reader nodes = nodes_of(l); !is_put_off(r) && next_node(&nodes, &n);) {
+    for (struct reader nodes = nodes_of(l); next_node(&nodes, &n);) {
+        if (own_release(r, n).len == 0) continue;
         run_own_release(r, a, l, n);
-        if (r->zxid != zxid) r->attempt.is_active = false;
+        break;
     }
+    if (r->zxid != zxid) r->attempt.is_active = false;
     const bool has_ended =
         !is_put_off(r) &&
         ending_begin(r, &(struct asker){ .session = l->session.id }, false);
@@ -445,9 +501,24 @@ bool lease_takes_call(struct resolver *r, const struct asker *a, const struct re
 
 bool lease_rejects(struct resolver *r, const struct asker *a)
 {
-    if (a->seq == 0 && a->ack == REQUEST_CLOSE_FORCED) return false;
-    if (lease_left_ms(r, a->session) == 0) return false;
-    txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED,
-                        BYTES_LIT("the session has become a lease"));
-    return true;
+    struct kept_session l = { 0 };
+    const bool is_forced = a->seq == 0 && a->ack == REQUEST_CLOSE_FORCED;
+    const bool rejects = !is_forced && lease_read(r, a->session, &l);
+
+    lease_fini(&l);
+    if (rejects)
+        txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED,
+                            BYTES_LIT("the session has become a lease"));
+    return rejects;
+}
+
+uint64_t lease_of_record(struct resolver *r, struct bytes path, const struct node *n)
+{
+    struct kept_session l = { 0 };
+    const bool is_record = bytes_begin_with(path, BYTES_LIT(TREE_LEASES "/")) &&
+                           lease_read(r, n->owner, &l) &&
+                           bytes_equal(path, buf_bytes(&l.path));
+
+    lease_fini(&l);
+    return is_record ? l.session.id : 0;
 }

@@ -39,6 +39,8 @@ void leases_poll(struct resolver *r); /* in each tick */
 /* False: the call is for a recipe. */
 bool lease_takes_call(struct resolver *r, const struct asker *a, const struct request *q);
 uint64_t lease_left_ms(struct resolver *r, uint64_t session); /* 0: it is no lease */
+/* The lease whose record this node is, or 0. */
+uint64_t lease_of_record(struct resolver *r, struct bytes path, const struct node *n);
 /* For a new request in a session. True: the session has become a lease, and the request was rejected. */
 bool lease_rejects(struct resolver *r, const struct asker *a);
 
@@ -50,6 +52,8 @@ bool ending_begin(struct resolver *r, const struct asker *a, bool expired);
  * session, or somebody else waits for it. */
 bool ending_join(struct resolver *r, const struct asker *a);
 void ending_found(struct resolver *r, uint64_t id); /* by a new leader */
+/* After a transaction has marked a lease as ended. A lease has no waiting calls. */
+void ending_of_lease(struct resolver *r, uint64_t id);
 void endings_clear(struct resolver *r);
 
 /* session_renewals.c */

@@ -17,10 +17,13 @@ os.environ["TIDELOCK_SERVERS"] = cluster.servers
 SHORT_SESSION = ("--session-timeout", "4s")
 OWN_RELEASE = """
 local own = { about = { acquire = { grant = { release = "give" } } } }
-function own.acquire(tx)
-  local grant = tx:grant("/own-b")
-  grant.paths = { grant.path, tx:grant("/own-a").path }
+function own.acquire(tx, args)
+  local grant = tx:grant((args.at or "/own") .. "-b")
+  grant.paths = { grant.path, tx:grant((args.at or "/own") .. "-a").path }
   return grant
+end
+function own.stop(tx, args)
+  return tx:revoke(args.path, { grace = 600000 })
 end
 function own.give(tx, args)
   tx:create("/given", args.path .. " " .. #args.paths)
@@ -79,6 +82,33 @@ def unlock_runs_the_release_function_of_the_recipe() -> None:
     same(kept["result"]["token"], kept["token"])
     prints("", "unlock", kept["handle"])
     same(cli("get", "/given")[1].strip(), "/own-b 2")
+
+
+@rule
+def a_lease_takes_only_one_release_function() -> None:
+    with cluster.connect(cluster.leader()) as c:
+        session = c.call("session.open", timeout_ms=600000, lease_ms=1000)["id"]
+        for seq in (1, 2):
+            c.call("call", "own.acquire", {"at": "/two%d" % seq}, session=session, seq=seq)
+        same(refusal(c, "call", "_lease.keep", {"ttl": 1000}, session=session, seq=3), "too_large")
+
+
+@rule
+def a_lease_is_neither_kept_nor_renewed_beyond_the_end_of_a_grant() -> None:
+    status, out, err = cli("lock", "/p", "--max-hold", "10m", "--keep", "1h")
+    assert status != OK and out == "" and "time limit" in err and is_free("/p"), err
+    handle = keep("/p", "--max-hold", "2h", ttl="1h")
+    same(cli("call", "own.stop", '{"path": "/p/holder"}')[0], OK)
+    fails(CONFLICT, "is being revoked", "renew", handle, "--", "echo", "ran")
+    prints("", "unlock", handle)
+
+
+@rule
+def a_lease_whose_handle_cannot_be_printed_is_released() -> None:
+    with open("/dev/full", "wb") as full:
+        done = subprocess.run([TIDELOCK, "lock", "/q", "--keep", "1h"], stdout=full,
+                              stderr=subprocess.DEVNULL, check=False, timeout=60)
+    assert done.returncode != OK and is_free("/q")
 
 
 @rule
@@ -151,7 +181,7 @@ def a_renewal_restarts_the_time_and_an_expiry_starts_the_lock_delay() -> None:
 @rule
 def failovers_and_crashes_neither_end_a_lease_nor_keep_it_alive() -> None:
     lasting, began = keep("/m", *SHORT_SESSION), time.monotonic()
-    short = keep("/n", *SHORT_SESSION, ttl="5s")
+    short = keep("/n", "--session-timeout", "10m", ttl="5s")
 
     def expires_despite_faults() -> bool:
         cli("transfer")
