@@ -22,8 +22,9 @@ export TIDELOCK_TEST_INIT=1 # see tidelock.py
 export TIDELOCK_IGNORE_DISTANCE=1
 [ -z "${TIDELOCK_TEST_LAG:-}" ] || export LD_PRELOAD="$TIDELOCK_BUILD/tests/liblagging_server.so"
 
-out=$(mktemp)
-trap 'rm -f "$out"' EXIT
+# Once a test has written to standard error, prove waits for its first result, and starts no other test.
+out=$(mktemp) errors=$(mktemp)
+trap 'rm -f "$out" "$errors"' EXIT
 python=/usr/bin/python3 # Debian's has the packages that .ci/packages installs
 [ -x "$python" ] || python=python3
 case "$test" in
@@ -34,11 +35,12 @@ esac
 
 # `timeout` gives the test its own process group. Under nohup, a shared group is orphaned, and the
 # kernel can then send SIGHUP to all tests because one of them has stopped a process.
-env --default-signal --unset TIDELOCK_TEST_RESULTS timeout --kill-after 10 3000 "$@" >"$out" &
+env --default-signal --unset TIDELOCK_TEST_RESULTS timeout --kill-after 10 3000 "$@" >"$out" 2>"$errors" &
 trap 'kill "$!"; wait "$!"; exit 130' INT TERM HUP
 wait "$!"
 status=$?
 
+cat "$errors" >&2
 [ "$status" = 0 ] || sed "s|^|$test: |" "$out" >&2
 skipped='^(ok |1\.\.0).*# SKIP'
 if [ -n "${TIDELOCK_TEST_NO_SKIP:-}" ] && grep -E "$skipped" "$out" >&2; then
