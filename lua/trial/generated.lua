@@ -286,7 +286,8 @@ local function release_grant(client, _, _, run)
 end
 
 local function is_lua_mistake(message)
-  return message:find("attempt to ", 1, true) or message:find("bad argument #", 1, true)
+  return message:find("attempt to ", 1, true) or message:find("bad argument #", 1, true) or
+         message:find("tx:wait", 1, true)
 end
 
 -- error() and assert() are common ways to reject an argument. A guessed value may break a call after it

@@ -36,6 +36,7 @@ result $? "... also with the release function that the server supplies" "$dir/ou
 
 two_holders='s/if find(tx, line, "held") or .* then/if tx:count(line) > 2 then/'
 finds "two holders" "$two_holders"
+finds "script error" 's/return tx:wait(line)/tx:wait(line) return nil/'
 finds "token did not rise" 's/tx:first(line)/tx:last(line)/'
 finds "stale token accepted" 's/stat.czxid ~= args.token/stat.czxid < args.token - 1 or stat.czxid > args.token + 1/'
 finds "release failed" '/^  tx:delete(args.path)/d'
