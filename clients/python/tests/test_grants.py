@@ -160,3 +160,13 @@ def test_leaving_the_leader_loop_resigns(client, other, path):
         assert other.leader(path).value == "two"
         break
     other.lead(path, wait=20)
+
+
+def test_the_first_look_at_stopping_sees_an_earlier_request(client, other, path, eventually):
+    other.create("/tidelock/recipes/evict", """return {
+        now = function(tx, args) return tx:revoke(args.path, { grace = 3600000 }) end }""",
+                 parents=True)
+    with client.lock(path) as lock:
+        assert other.call("evict.now", {"path": lock.path})
+        eventually(lambda: lock._hold.is_recalled)
+        assert lock.stopping.is_set() and lock.held

@@ -86,7 +86,10 @@ class Grant(BaseGrant):
     @property
     def stopping(self) -> threading.Event:
         """Like `lost`, but also set when the holder is asked to stop. It can then still write."""
-        return self._event(1, self._hold.on_stop)
+        event = self._event(1, self._hold.on_stop)
+        if self._hold.is_recalled:
+            event.set()
+        return event
 
     def _event(self, key: int, subscribe: Callable[[Callable[[], None]], None]) -> threading.Event:
         event = threading.Event()
