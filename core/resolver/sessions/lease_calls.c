@@ -438,11 +438,10 @@ static void release(struct resolver *r, const struct asker *a, const struct kept
 
 /* --- requests --- */
 
-static bool lease_find(struct resolver *r, struct bytes handle, struct kept_session *l)
+static bool is_handle_of(struct bytes handle, const struct kept_session *l)
 {
     struct buf expected = { 0 };
 
-    if (!lease_read(r, number_at_start(handle), l)) return false;
     put_handle(&expected, &l->session);
     const bool is_equal = bytes_equal_secret(handle, buf_bytes(&expected));
 
@@ -471,9 +470,12 @@ static void resolve(struct resolver *r, const struct asker *a, const struct requ
 
     if (bytes_equal(q->function, BYTES_LIT("keep"))) {
         keep(r, a, q, number_at_start(argument), &l);
-    } else if (!lease_find(r, argument, &l)) {
+    } else if (!lease_read(r, number_at_start(argument), &l)) {
         if (releases) answer_release(r, a, false);
         else refuse(r, a, ERR_GUARD_FAILED, "the lease has expired or was released");
+    } else if (!is_handle_of(argument, &l)) {
+        refuse(r, a, ERR_BAD_PARAMS,
+               "the handle is wrong: its lease exists, but has another secret");
     } else if (!is_user_of(r, a, &l)) {
         refuse(r, a, ERR_NOT_PERMITTED, "the lease belongs to another user");
     } else if (releases) {

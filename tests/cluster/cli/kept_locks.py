@@ -130,7 +130,9 @@ def mistakes_are_rejected_and_leave_the_lease_alone() -> None:
     for text in ("", "/h", handle[:-1], handle + "0", handle.split("-")[0]):
         status, _, err = cli("unlock", text)
         assert status != OK and "not the handle of a lease" in err, err
-    fails(CONFLICT, "no longer held", "unlock", handle[:-1] + "01"[handle[-1] == "0"])
+    for command in ("renew", "unlock"):
+        status, _, err = cli(command, handle[:-1] + "01"[handle[-1] == "0"])
+        assert status not in (OK, CONFLICT) and "the handle is wrong" in err, err
     prints("", "unlock", handle)
 
 
