@@ -15,8 +15,9 @@ static int prepare(const struct options *o, struct tls_text cas, const char *pat
     char why[TLS_WHY_MAX];
     int status = text_file_read(o, path, &old);
 
-    if (status == CLI_OK && !tls_cert_trust((struct tls_text){ path, buf_bytes(&old) }, cas,
-                                            options_given(o, FLAG_ONLY_GIVEN), change, why)) {
+    if (status == CLI_OK &&
+        !tls_cert_trust((struct tls_text){ path, buf_bytes(&old) }, cas,
+                        options_given(o, FLAG_ONLY_GIVEN), change, why)) {
         report_note(o->command, "%s", why);
         status = CLI_FAILED;
     }
