@@ -22,7 +22,10 @@ NEW_BUILD, OLD_BUILD = Path(NEW).resolve().parent, Path(released()).resolve().pa
 OLD_SOURCE = OLD_BUILD.parent / "source"
 LANGUAGES = ("c", "lua", "python", "javascript", "go", "java")
 # This released rule imitates a 0.4.0 server, which today's libraries do not support.
-WITHOUT_OLDER_SERVERS = "\nfrom context import RULES\nRULES.remove(a_server_may_ignore_packed_stat)\n"
+WITHOUT_OLDER_SERVERS = """
+from context import RULES
+RULES.remove(a_server_may_ignore_packed_stat)
+"""
 
 
 def check(*words: object, **variables: str) -> str:

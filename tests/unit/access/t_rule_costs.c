@@ -160,7 +160,7 @@ static void the_index_agrees_with_the_text_for_any_number_of_rules(void)
     buf_fini(&path);
 }
 
-/* Each role inherits from the first hundred roles. */
+/* Each role has the same text. */
 static bool role_text(void *ctx, struct bytes user, struct bytes *role)
 {
     (void) user;
@@ -168,20 +168,31 @@ static bool role_text(void *ctx, struct bytes user, struct bytes *role)
     return true;
 }
 
-static void inherited_text_is_read_in_linear_time(void)
+/* Each of `count` roles inherits from all, so there are count * count lines. */
+static size_t comparisons_to_inherit(unsigned count)
 {
     const struct rules_source roles = {
-        .ctx = (void *) formatted("%sallow read /a\n", repeated("like r#\n", 100)),
+        .ctx = (void *) formatted("%sallow read /a\n", repeated("like r#\n", count)),
         .text_of = role_text
     };
 
     comparisons = 0;
     struct rules *r = rules_new(BYTES_LIT("like r0"), BYTES_LIT("web"), &roles);
+    const size_t made = comparisons;
 
-    OK(comparisons < 5 * 100 * 100);
-    OK(r->lines_count == 100);
+    OK(r->lines_count == count);
     BYTES(rules_why(r, 0, PERMISSION_READ, BYTES_LIT("/a")), "allow read /a");
     rules_free(r);
+    return made;
+}
+
+/* The comparisons per line depend on what the compiler inlines, but must hardly grow with the roles. */
+static void inherited_text_is_read_in_linear_time(void)
+{
+    const size_t few = comparisons_to_inherit(10), many = comparisons_to_inherit(100);
+
+    printf("# %zu and %zu comparisons\n", few, many);
+    OK(few > 0 && many < 2 * 100 * few);
 }
 
 int main(void)
