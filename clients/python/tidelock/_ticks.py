@@ -5,7 +5,6 @@ import functools
 from typing import TYPE_CHECKING, Any, Callable, Optional
 
 from . import _operations as ops
-from .async_mutexes import _check_async
 from .errors import make_error
 from .mutexes import _check_plain, _finished
 
@@ -43,6 +42,8 @@ def blocking(client: Client, path: str, min_hold: float, max_hold: Optional[floa
 
 def awaiting(client: AsyncClient, path: str, min_hold: float,
              max_hold: Optional[float]) -> Decorator:
+    from .async_mutexes import _check_async  # loads asyncio, which the blocking client must not
+
     def decorate(job: Job) -> Job:
         @functools.wraps(job)
         async def once(*args: Any, **named: Any) -> Any:
