@@ -85,7 +85,7 @@ status=0
 # The last phase has no compiler beside it. Its tests mostly wait, so three fit on a core.
 processes=$(echo "$files" | marked computing -v)
 run_tests $(($(nproc) + 1)) "$(echo "$files" | marked computing)" || status=1
-run_tests $(($(nproc) * 2)) "$(echo "$processes" | marked toolchains)" || status=1
+run_tests "$(nproc)" "$(echo "$processes" | marked toolchains)" || status=1
 run_tests $(($(nproc) * 3)) "$(echo "$processes" | marked toolchains -v)" || status=1
 echo
 [ "$*" != default ] ||

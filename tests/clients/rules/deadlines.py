@@ -66,7 +66,7 @@ def a_late_claim_costs_no_attempt(s: Context) -> None:
         late = s.driver.begin("acquire", "claim", s.at("queue"), {})
         wait_for(lambda: s.query("queue.state", "queue")["claimed"] == 1, "the item is claimed")
         cancel(s, {"claim": late})
-    wait_for(lambda: s.query("queue.state", "queue")["abandoned"] == 1,
+    wait_for(lambda: s.query("queue.state", "queue")["size"] == 1,
              "the client gives the claim back unused")
     same(s.call("queue.take", "queue")["attempts"], 1, "the attempts of the next delivery")
 

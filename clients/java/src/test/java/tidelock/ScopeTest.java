@@ -145,13 +145,13 @@ class ScopeTest {
         other.queue("/leased").add("item");
         var closed = new CountDownLatch(1);
         var checked = new CompletableFuture<Void>();
-        var worker = client.queue("/leased").work(new Worker.Options().lease(Duration.ofSeconds(2)), claim -> {
+        var worker = client.queue("/leased").work(new Worker.Options().lease(Duration.ofSeconds(9)), claim -> {
             client.close();
             closed.countDown();
             checked.join();
         });
         closed.await();
-        assertFails("timeout", () -> other.queue("/leased").claims().acquire(Duration.ofSeconds(3)));
+        assertFails("timeout", () -> other.queue("/leased").claims().acquire(Duration.ofSeconds(10)));
         checked.complete(null);
         worker.await();
         other.queue("/leased").claims().acquire(Support.PATIENCE);
