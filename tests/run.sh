@@ -82,11 +82,12 @@ export TIDELOCK_TEST_RESULTS
 trap 'rm -rf "$TIDELOCK_TEST_RESULTS"' EXIT
 trap 'exit 130' INT TERM HUP
 status=0
-# The last phase has no compiler beside it. Its tests mostly wait, so three fit on a core.
-processes=$(echo "$files" | marked computing -v)
+# The third phase has no compiler beside it. Its tests mostly wait, so two fit on a core.
+processes=$(echo "$files" | marked computing -v | marked alone -v)
 run_tests $(($(nproc) + 1)) "$(echo "$files" | marked computing)" || status=1
 run_tests "$(nproc)" "$(echo "$processes" | marked toolchains)" || status=1
-run_tests $(($(nproc) * 3)) "$(echo "$processes" | marked toolchains -v)" || status=1
+run_tests $(($(nproc) * 2)) "$(echo "$processes" | marked toolchains -v)" || status=1
+run_tests 1 "$(echo "$files" | marked alone)" || status=1
 echo
 [ "$*" != default ] ||
     echo "$(select_tests rest | wc -l) longer test files did not run. To run them: sh tests/run.sh rest"

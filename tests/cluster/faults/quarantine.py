@@ -207,9 +207,10 @@ def a_request_is_quarantined_for_its_cpu_time_and_not_for_waiting() -> None:
 @rule
 def a_slow_iteration_does_not_hide_a_slower_one_in_the_log() -> None:
     one = Supervised(1)
-    session = one.session()
-    for cause in "blinking", "dawdling":
-        same(error_of(session.insist, "get", "/crash_in_read_by_" + cause), "no_node")
+    one.wait_serving()
+    with Connection(one.addresses[0], 120) as c:
+        for cause in "blinking", "dawdling":
+            same(error_of(c.call, "get", "/crash_in_read_by_" + cause), "no_node")
     wait_for(lambda: any("loop was slow" in line and "dawdling" in line
                          for line in one.servers[0].text().splitlines()), "it is logged")
 
