@@ -125,7 +125,12 @@ end)
 
 rule("a grant outside the prefix is given back", function()
   local inside <close> = assert(tidelock.connect { prefix = "/app" })
-  fails("bad_path", inside:acquire("declared.both"))
+  local grant_outside, err
+  run_until(function() -- an earlier rule has left a lock delay
+    grant_outside, err = inside:acquire("declared.both")
+    return grant_outside or err.code ~= "node_exists"
+  end)
+  fails("bad_path", grant_outside, err)
   run_until(function() return not other:stat("/first") end)
   local grant <close> = assert(inside:acquire("declared.acquire", { path = inside:path("/x") }))
   assert(grant.path == "/x/holder" and inside:create("/guarded"))
