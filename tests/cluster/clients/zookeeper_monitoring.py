@@ -171,10 +171,14 @@ def an_expensive_response_is_reused_for_a_second():
 
 @rule
 def a_watch_report_limits_its_lookups_of_directories():
-    client = zk.Client(["127.0.0.1:%d" % port], 30000)
+    """On a server of its own, because the watches of earlier rules would fill the report."""
+    at, native_at = free_port(), "127.0.0.1:%d" % free_port()
+    Server("--id", "1", "--data", make_folder() + "/data", "--client", native_at, "--admin", "off",
+           "--zookeeper", "127.0.0.1:%d" % at).wait_serving(native_at)
+    client = zk.Client(["127.0.0.1:%d" % at], 30000)
     for i in range(300):
         client.do(zk.EXISTS, zk.seen("/%d" % i + "/d" * 500, True))
-    wait_for(lambda: "The list is incomplete" in command("wchc"), "the report is cut")
+    assert "The list is incomplete" in command("wchc", at)
 
 
 run()
