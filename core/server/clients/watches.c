@@ -502,12 +502,14 @@ static unsigned what_of(const struct watch_args *a)
     return (a->data ? WATCH_DATA : 0u) | (a->children ? WATCH_CHILDREN : 0u);
 }
 
-/* The log still has the values that `forget` has erased from the history. */
+/* The log still has the values that `forget` has erased from the history. The tally also moves at a
+ * restart, and the directory with the first old version of a recipe, so both must be newer. */
 static bool replays_erased_values(const struct service *s, const struct watch_args *a)
 {
     struct node erasures;
 
-    return a->value && node_read_head(driver_view(s->driver), BYTES_LIT(ERASURES_PATH), &erasures) &&
+    return a->value && a->since < driver_tally(s->driver)->erasure_zxid &&
+           node_read_head(driver_view(s->driver), BYTES_LIT(ERASURES_PATH), &erasures) &&
            a->since < erasures.pzxid;
 }
 

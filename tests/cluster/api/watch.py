@@ -335,4 +335,17 @@ def the_command_line_ends_after_one_event_and_runs_commands():
     assert done.returncode != 0 and "bad_path" in done.stderr, done
 
 
+@rule
+def values_are_replayed_across_a_new_recipe_but_not_across_an_erasure():
+    path, session = fresh(), Session(cluster.addresses, 60000)
+    since = session.write("set", path, b"secret")["zxid"]
+    session.write("create", "/tidelock/recipes/w", b"return { f = function() end }", parents=True)
+    session.write("set", "/tidelock/recipes/w", b"return { g = function() end }")
+    with Connection(cluster.addresses[0]) as c:
+        same(c.call("children", "/tidelock/history")["children"], ["w"])
+        same(refusal(c, "watch", path, 1, since=since, value=True), "ok")
+        subprocess.run([TIDELOCK, "--servers", cluster.servers, "forget", path], check=True)
+        same(refusal(c, "watch", path, 2, since=since, value=True), "lagged")
+
+
 run(cluster.log_tails)
