@@ -10,7 +10,7 @@ enum { WAIT_GRACE_MS = 500 }; /* for the server's response after a wait limit ha
 
 void call_begin(struct client_call *call, tl_client *c, enum method method)
 {
-    const bool write = method == METHOD_CREATE || method == METHOD_SET ||
+    const bool write = method == METHOD_CREATE || method == METHOD_SET || method == METHOD_PUT ||
                        method == METHOD_DELETE || method == METHOD_MULTI ||
                        method == METHOD_CALL || method == METHOD_TOUCH ||
                        method == METHOD_DELETE_TREE || method == METHOD_COPY ||

@@ -19,6 +19,11 @@ static const unsigned create_as_flags = create_flags | TX_CONTAINER;
 
 enum { CREATE_HAS_ACL = 256 }; /* only in the encoded flags of CREATE_AS */
 
+/* A PUT travels as a CREATE_AS with this invalid path, and its own path in place of the ACL. A
+ * leader of release 0.5.0 can decode that, so it answers a retry with the stored result, and
+ * otherwise consumes the seq and returns this text. An unknown kind would block the session. */
+#define PUT_MARKER "put needs release 0.6.0 on the leader, so upgrade all servers first"
+
 static bool has_path(enum want_kind kind)
 {
     return kind != WANT_ALIVE && kind != WANT_ZOOKEEPER;
@@ -51,8 +56,20 @@ static struct bytes read_path(struct reader *r)
     return path;
 }
 
+static void encode_put(struct buf *out, struct want w)
+{
+    w.kind = WANT_CREATE_AS;
+    w.acl = w.path;
+    w.path = BYTES_LIT(PUT_MARKER);
+    want_encode(out, &w);
+}
+
 void want_encode(struct buf *out, const struct want *w)
 {
+    if (w->kind == WANT_PUT) {
+        encode_put(out, *w);
+        return;
+    }
     buf_put_u8(out, (uint8_t)w->kind);
     if (has_path(w->kind)) buf_put_bytes(out, w->path);
     switch (w->kind) {
@@ -65,6 +82,7 @@ void want_encode(struct buf *out, const struct want *w)
     case WANT_STAT:
     case WANT_TOUCH:
     case WANT_GET_ACL:
+    case WANT_PUT:
         break;
     case WANT_GUARD:
     case WANT_ALIVE:
@@ -123,6 +141,10 @@ static void read_create(struct reader *r, struct want *w)
     w->data = read_bytes(r, ENCODED_BYTES_MAX);
     if (has_acl) w->acl = read_bytes(r, ENCODED_BYTES_MAX);
     if (has_acl && w->acl.len == 0) r->bad = true;
+    if (!as || !bytes_equal(w->path, BYTES_LIT(PUT_MARKER))) return;
+    w->kind = WANT_PUT;
+    w->path = has_acl ? w->acl : BYTES_LIT("");
+    w->acl = (struct bytes){ 0 };
 }
 
 int want_next(struct reader *r, struct want *w)
@@ -160,6 +182,7 @@ int want_next(struct reader *r, struct want *w)
         break;
     case WANT_CREATE:
     case WANT_CREATE_AS:
+    case WANT_PUT:
         read_create(r, w);
         break;
     case WANT_SET:

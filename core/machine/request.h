@@ -25,7 +25,7 @@
  *                    | ZOOKEEPER session identities | SET_ACL aversion+1 acl | GET_ACL
  *                    | RESTORE aversion+1 acl history (core/tree/op.h)
  *                    ALIVE and ZOOKEEPER have no path. If the flags of CREATE_AS include 256, an
- *                    ACL follows the data.
+ *                    ACL follows the data. PUT is encoded as a CREATE_AS: see request.c.
  * Pure. */
 #ifndef CORE_MACHINE_REQUEST_H
 #define CORE_MACHINE_REQUEST_H
@@ -77,6 +77,9 @@ enum want_kind {
     WANT_SET_ACL,   /* the three are described in core/tree/tx_acl.h */
     WANT_GET_ACL,
     WANT_RESTORE,
+    /* Becomes a SET or a CREATE at the leader, and its result has that kind. It has the fields of
+     * CREATE_AS, without an ACL. An earlier leader rejects it with ERR_BAD_PATH and a message. */
+    WANT_PUT,
 };
 /* A condition that stands before a write and is none of its ops. */
 bool want_is_guard(enum want_kind kind);

@@ -77,7 +77,7 @@ static bool makes_larger(struct bytes request)
     for (struct reader wants = reader_of(q.wants); reader_left(&wants) > 0;) {
         if (want_next(&wants, &w) != 0) return false;
         if (w.kind == WANT_CREATE || w.kind == WANT_CREATE_AS || w.kind == WANT_SET ||
-            w.kind == WANT_COPY) return true;
+            w.kind == WANT_PUT || w.kind == WANT_COPY) return true;
     }
     return false;
 }

@@ -235,6 +235,34 @@ static int want_allowed(struct resolver *r, const struct want *w)
     return ownership_allows(r, w) ? 0 : tx_ask(&r->tx, PERMISSION_ADMIN, w->path);
 }
 
+/* Whether a create with the options of `w` would give the node `n` the lifetime that it has. */
+static bool has_lifetime(const struct tx *t, const struct want *w, const struct node *n)
+{
+    if ((w->flags & TX_EPHEMERAL) != 0 && (n->owner == 0 || n->owner != t->session)) return false;
+    return w->ttl_ms == 0 || (n->life == NODE_TTL && n->life_ms == w->ttl_ms);
+}
+
+/* A user with neither permission is always denied the create, so that the message does not reveal
+ * whether the node exists. */
+static bool put_replaces(struct tx *t, const struct want *w)
+{
+    const struct permission_request *who = t->who;
+    struct node n;
+
+    if (path_check_long(w->path) != 0) return false;
+    if (who != NULL && !who->only_notes && !who->may(who, PERMISSION_WRITE, w->path) &&
+        !who->may(who, PERMISSION_CREATE, w->path)) return false;
+    return node_read_head(&t->over.view, w->path, &n) && has_lifetime(t, w, &n);
+}
+
+/* Turns a put into the set or the create that it stands for, before any check looks at it. The
+ * checks of recipes and rules read the whole request again, so there it stays a put, and fails. */
+static void put_decide(struct resolver *r, struct want *w)
+{
+    if (path_is_reserved(w->path)) return;
+    w->kind = put_replaces(&r->tx, w) ? WANT_SET : WANT_CREATE_AS;
+}
+
 /* Does what is wanted. */
 static int want_resolve(struct resolver *r, const struct want *w, struct done *done)
 {
@@ -285,6 +313,9 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
         done->stat_of = w->path;
         return tx_restore(&r->tx, w->path, &w->history,
                           (struct node_acl){ w->acl, (int32_t) w->version });
+    case WANT_PUT:
+        buf_printf(&r->tx.why, "put cannot write below /tidelock: use create or set");
+        return ERR_RESERVED;
     }
     return ERR_BAD_MESSAGE;
 }
@@ -324,7 +355,7 @@ static bool want_aborts(struct resolver *r, const struct want *w)
 /* Recipes, permission rules and mirror settings are all stored below /tidelock. */
 static bool may_be_reserved(const struct want *w)
 {
-    return w->kind == WANT_COPY || path_is_reserved(w->path);
+    return w->kind == WANT_COPY || (w->kind != WANT_PUT && path_is_reserved(w->path));
 }
 
 static int reserved_check(struct resolver *r, const struct want *w, uint64_t fuel_first,
@@ -369,6 +400,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
             txn_refuse(r, a, ERR_TOO_LARGE, BYTES_LIT(DEADLINE_WHY), i);
             return false;
         }
+        if (w.kind == WANT_PUT) put_decide(r, &w);
         const bool reserved = may_be_reserved(&w);
 
         if (reserved) code = want_allowed(r, &w);

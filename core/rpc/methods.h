@@ -190,6 +190,12 @@ enum method_needs {
       "{zxid, stat}", \
       "Replaces a node's data. If the option `version` is given, the request fails with " \
       "`bad_version` unless the node has that version. The value -1 matches any version.") \
+    M(PUT, "put", NODES, V(path, p) V(data, d), WRITES V(ttl_ms, u), \
+      "{created, zxid, stat}", \
+      "Atomically does a `set` if the node exists, and otherwise a `create` with `parents`. It " \
+      "needs the permission for the one that happens. An existing node keeps its lifetime, so " \
+      "with `ttl_ms` the request fails with `node_exists` unless the node has that TTL. Paths " \
+      "below `/tidelock` fail with `reserved`.") \
     M(DELETE, "delete", NODES, V(path, p), WRITES V(version, i), \
       "{zxid}", \
       "Deletes a node that has no children. If the option `version` is given, the request " \
@@ -233,6 +239,8 @@ enum method_needs {
       "| `[\"create\", path, data, options]` | Creates a node. `options` is a map with " \
       "options of the method `create`. |\n" \
       "| `[\"set\", path, data, version]` | Replaces a node's data. |\n" \
+      "| `[\"put\", path, data, {ttl_ms}]` | Creates or replaces a node. The result's `kind` is " \
+      "`create` or `set`. |\n" \
       "| `[\"delete\", path, version]` | Deletes a node. |\n" \
       "| `[\"check\", path, version]` | Checks that the node exists and has the given " \
       "version. |\n" \

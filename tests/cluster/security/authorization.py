@@ -55,6 +55,7 @@ CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
                (["/hidden/a", b""], {"ttl_ms": 1000}), (["/hidden/a", b""], {"sequential": True})],
     "set": [(["/hidden", b""], {}), (["/hidden", b""], {"version": 7}), (["/none", b""], {})],
     "delete": [(["/hidden"], {}), (["/none"], {})],
+    "put": [(["/hidden", b""], {}), (["/none", b""], {})],
     "touch": [(["/hidden"], {})],
     "delete_tree": [(["/apps"], {}), (["/apps"], {"partly": True})],
     "copy": [(["/hidden", "/apps/b"], {}), (["/none", "/apps/b"], {})],

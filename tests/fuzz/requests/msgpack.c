@@ -93,6 +93,7 @@ static void pack_multi_op(struct buf *out, const struct client *c)
         { "create", "pdo" }, { "set", "pdv" },  { "delete", "pv" },     { "check", "pv" },
         { "absent", "p" },   { "guard", "pt" }, { "alive", "s" },       { "get", "p" },
         { "stat", "p" },     { "touch", "p" },  { "delete_tree", "p" }, { "copy", "pp" },
+        { "put", "pd" },
     };
     const char *const *op = CHOOSE_IN(ops);
 

@@ -103,6 +103,7 @@ static const char *kind_name(unsigned kind)
     case WANT_CREATE_AS:
         return "create";
     case WANT_SET:
+    case WANT_PUT:
         return "set";
     case WANT_DELETE:
         return "delete";
@@ -186,7 +187,8 @@ static void answer_node(struct buf *out, const struct job *j, const struct resul
     const struct result_part *part = &r->first;
     bool path = j->method == METHOD_CREATE, stat = j->method != METHOD_DELETE;
 
-    pack_map(out, 1u + path + stat);
+    pack_map(out, 1u + path + stat + (j->method == METHOD_PUT));
+    if (j->method == METHOD_PUT) put_bool(out, "created", part->kind == WANT_CREATE);
     if (path) {
         pack_cstr(out, "path");
         pack_str(out, part->path);
@@ -249,7 +251,7 @@ void answer_result(struct buf *out, struct job *j, const struct result *r)
         return;
     }
     rpc_response_begin(out, j->id);
-    if (j->method == METHOD_CREATE || j->method == METHOD_SET ||
+    if (j->method == METHOD_CREATE || j->method == METHOD_SET || j->method == METHOD_PUT ||
         j->method == METHOD_DELETE || j->method == METHOD_TOUCH) {
         answer_node(out, j, r);
     } else if (j->method == METHOD_DELETE_TREE || j->method == METHOD_COPY) {

@@ -129,6 +129,8 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
         return requests_create(q, v, j);
     case METHOD_SET:
         return requests_set(q, v, j);
+    case METHOD_PUT:
+        return requests_put(q, v, j);
     case METHOD_DELETE:
         return requests_delete(q, v, j);
     case METHOD_TOUCH:

@@ -30,6 +30,7 @@ void write_create_want(struct want *w, const struct create_options *o);
 int write_end(struct requests *q, struct rpc_values *v, struct request *r, struct job *j);
 int requests_create(struct requests *q, struct rpc_values *v, struct job *j);
 int requests_set(struct requests *q, struct rpc_values *v, struct job *j);
+int requests_put(struct requests *q, struct rpc_values *v, struct job *j);
 int requests_delete(struct requests *q, struct rpc_values *v, struct job *j);
 int requests_touch(struct requests *q, struct rpc_values *v, struct job *j);
 int requests_delete_tree(struct requests *q, struct rpc_values *v, struct job *j);

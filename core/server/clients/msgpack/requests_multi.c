@@ -101,6 +101,14 @@ static void op_create(struct op_reader *o, struct want *w)
     write_create_want(w, &options);
 }
 
+static void op_put(struct op_reader *o, struct want *w)
+{
+    op_create(o, w);
+    if (w->flags != 0 || w->linger_ms != 0) o->bad = true;
+    w->kind = WANT_PUT;
+    w->flags = TX_PARENTS;
+}
+
 /* Versions wrap around to negative numbers. */
 static int64_t op_signed(struct op_reader *o, const msgpack_object *map, const char *name,
                          int64_t max, uint32_t *known)
@@ -152,7 +160,7 @@ static bool op_kind(struct bytes name, enum want_kind *kind)
         { "stat", WANT_STAT },           { "touch", WANT_TOUCH },
         { "copy", WANT_COPY },           { "delete_tree", WANT_DELETE_TREE },
         { "sequence", WANT_SEQUENCE },   { "acl", WANT_GET_ACL },
-        { "restore", WANT_RESTORE },
+        { "restore", WANT_RESTORE },     { "put", WANT_PUT },
     };
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
@@ -173,6 +181,10 @@ static bool op_read(const msgpack_object *op, struct want *w)
     case WANT_CREATE:
         w->data = op_data(&o);
         op_create(&o, w);
+        break;
+    case WANT_PUT:
+        w->data = op_data(&o);
+        op_put(&o, w);
         break;
     case WANT_SET:
         w->data = op_data(&o);

@@ -214,6 +214,17 @@ int requests_set(struct requests *q, struct rpc_values *v, struct job *j)
     return write_single(q, v, j, &v->SET.write, &w);
 }
 
+int requests_put(struct requests *q, struct rpc_values *v, struct job *j)
+{
+    struct want w = { .kind = WANT_PUT,
+                      .path = v->PUT.path.bytes,
+                      .data = v->PUT.data.bytes,
+                      .flags = TX_PARENTS,
+                      .ttl_ms = v->PUT.ttl_ms.number };
+
+    return write_single(q, v, j, &v->PUT.write, &w);
+}
+
 int requests_delete(struct requests *q, struct rpc_values *v, struct job *j)
 {
     struct want w = { .kind = WANT_DELETE, .path = v->DELETE.path.bytes };
