@@ -73,6 +73,8 @@ def the_servers_fence_a_paused_client(s: Context) -> None:
         assert errors <= set(FENCED), "the writes after a %s failed with %s" % (cause, errors)
         same(s.other.insist("get", s.path)["data"], b"successor", "the data after a " + cause)
         s.driver.do("release", s.at(name))
+        if cause == "expiry":  # so far, the client may only know that its grant is gone
+            s.expect_kinds("session", "expired", "opened")
         write(s)
 
 

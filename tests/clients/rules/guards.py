@@ -119,8 +119,10 @@ def a_block_that_deletes_its_own_grant_has_lost_it(s: Context) -> None:
     s.connect()
     block = enter(s, 1, "lock")
     s.wait_for_grant_watches(1)
-    s.driver.do("inside", 1, "delete", holder(s, "lock"))
+    # The loss may interrupt the block before the deletion has returned.
+    s.driver.wait(s.driver.begin("inside", 1, "delete", holder(s, "lock")))
     s.expect_event("interrupted", 1)
+    same(s.holder("lock"), None, "the holder")
     write_fails(s, 1)
     s.driver.fails("guard_failed", "set", s.path, b"late", None, None)
     s.driver.do("tell", 1, "return")
