@@ -17,6 +17,19 @@ void erasure_encode(struct buf *out, struct bytes path, bool recursive)
     buf_put_bytes_raw(out, path);
 }
 
+/* The directory's other children, the old versions of recipes, stay. An erasure also sets the directory,
+ * except in 0.5.0. After one of those, only the last change of the children is known. */
+uint64_t erasure_last(struct kv_view *view, uint64_t ignored)
+{
+    struct node n;
+
+    if (!node_read_head(view, BYTES_LIT(ERASURES_PATH), &n)) return 0;
+    const uint64_t erasures = n.created - n.children;
+
+    if (erasures <= ignored) return 0;
+    return erasures == (uint64_t) n.version ? n.mzxid : n.pzxid;
+}
+
 static void end_block(struct recorder *r)
 {
     if (r->is_open) block_end(&r->blocks, r->block_offset, &r->block);
@@ -36,14 +49,13 @@ static void begin_block(struct recorder *r, uint64_t from, uint64_t time_ms)
 static void resume(struct recorder *r, struct kv_view *view, uint64_t from,
                    uint64_t time_ms)
 {
-    struct node n;
-    const bool found = node_find(view, BYTES_LIT(ERASURES_PATH), &n);
+    const uint64_t last = erasure_last(view, 0);
 
     /* An empty block is replaced, so that a recorder without room does not grow. */
     if (r->is_open && r->block.covers.from > r->block.covers.through)
         r->blocks.len = r->block_offset;
     else end_block(r);
-    r->erased_zxid = found && !(n.pzxid == from && n.created == 1) ? n.pzxid : 0;
+    r->erased_zxid = last == from ? erasure_last(view, 1) : last;
     r->has_news = true;
     begin_block(r, from, time_ms);
 }

@@ -40,5 +40,7 @@ void recorder_take(struct recorder *r, struct buf *out);
 
 /* Appends the data of ERASURE_PATH (core/tree/priors.h) that requests this erasure. */
 void erasure_encode(struct buf *out, struct bytes path, bool recursive);
+/* The zxid of the state's last erasure, or a later one; 0 if it has had at most `ignored` erasures. */
+uint64_t erasure_last(struct kv_view *view, uint64_t ignored);
 
 #endif

@@ -67,7 +67,7 @@ static int read_place(struct machine *m, struct bytes cell)
     if (!reader_done(&r) || node > NODES_MAX || valid > 1 || time_ms > INT64_MAX) {
         return ERR_DAMAGED;
     }
-    m->tally.access_zxid = m->tally.erasure_zxid = m->tally.internal_zxid = m->zxid;
+    m->tally.access_zxid = m->tally.internal_zxid = m->zxid;
     m->run.reign.node = (uint32_t)node;
     m->run.valid = valid == 1;
     m->time_ms = (int64_t)time_ms;
@@ -160,7 +160,7 @@ void machine_skip_first_slot(struct machine *m, uint64_t zxid)
 {
     CHECK(m->run.slot == 0 && m->zxid == 0);
     m->run.slot = m->digests_first = 1;
-    m->zxid = m->tally.access_zxid = m->tally.erasure_zxid = m->tally.internal_zxid = zxid;
+    m->zxid = m->tally.access_zxid = m->tally.internal_zxid = zxid;
     put_place(m);
 }
 

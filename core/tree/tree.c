@@ -369,7 +369,6 @@ static void note_change(struct tree_tally *tally, struct bytes path, uint64_t zx
     if (!path_is_reserved(path) && !path_is_within(path, BYTES_LIT("/zookeeper"))) return;
     tally->internal_zxid = zxid;
     if (path_is_within(path, BYTES_LIT(TREE_ACCESS))) tally->access_zxid = zxid;
-    if (bytes_equal(path, BYTES_LIT(ERASURE_PATH))) tally->erasure_zxid = zxid;
 }
 
 void tree_apply(struct kv_overlay *o, const struct tree_context *c, const struct op *op)

@@ -30,7 +30,6 @@ struct tree_tally {
     uint64_t expires_first; /* no node expires before. 0: not known */
     uint64_t deadline_zxid; /* the latest transaction that gave a node a deadline */
     uint64_t access_zxid;   /* nothing below TREE_ACCESS changed since */
-    uint64_t erasure_zxid;  /* no history was erased since */
     uint64_t internal_zxid; /* nothing in /tidelock or /zookeeper changed since */
     /* The latest transactions that changed a private node (acl_access.h) or its list of children,
      * that deleted one, and that replaced an older node's ACL while either ACL was private: */

@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_time.h"
+#include "core/history/recorder.h"
 #include "core/server/clients/acl_reads.h"
 #include "core/server/clients/event_acls.h"
 #include "core/server/clients/job_finish.h"
@@ -18,7 +19,6 @@
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/visible_events.h"
 #include "core/state/state.h"
-#include "core/tree/priors.h"
 
 static uint64_t owner_of(const struct conn *c)
 {
@@ -502,15 +502,10 @@ static unsigned what_of(const struct watch_args *a)
     return (a->data ? WATCH_DATA : 0u) | (a->children ? WATCH_CHILDREN : 0u);
 }
 
-/* The log still has the values that `forget` has erased from the history. The tally also moves at a
- * restart, and the directory with the first old version of a recipe, so both must be newer. */
+/* The log still has the values that `forget` has erased from the history. */
 static bool replays_erased_values(const struct service *s, const struct watch_args *a)
 {
-    struct node erasures;
-
-    return a->value && a->since < driver_tally(s->driver)->erasure_zxid &&
-           node_read_head(driver_view(s->driver), BYTES_LIT(ERASURES_PATH), &erasures) &&
-           a->since < erasures.pzxid;
+    return a->value && a->since < erasure_last(driver_view(s->driver), 0);
 }
 
 static int arm(struct job *j, const struct watch_args *a)

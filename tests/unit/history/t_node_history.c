@@ -54,11 +54,13 @@ static void change(enum op_kind kind, const char *path, const char *data)
           1);
 }
 
-static void erase(const char *request)
+/* 0.5.0 has only the first two operations. */
+static void erase_with(const char *request, size_t count)
 {
     const struct op ops[] = {
         { .kind = OP_CREATE, .path = BYTES_LIT(ERASURE_PATH), .data = bytes_str(request) },
         { .kind = OP_DELETE, .path = BYTES_LIT(ERASURE_PATH) },
+        { .kind = OP_SET, .path = BYTES_LIT(ERASURES_PATH) },
     };
     struct node n;
 
@@ -66,7 +68,12 @@ static void erase(const char *request)
         change(OP_CREATE, "/tidelock", "");
         change(OP_CREATE, ERASURES_PATH, "");
     }
-    apply(ops, 2);
+    apply(ops, count);
+}
+
+static void erase(const char *request)
+{
+    erase_with(request, 3);
 }
 
 static void settle(uint64_t now_ms)
@@ -283,6 +290,25 @@ static void an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all(void)
     is_recording = false;
     erase("n/ab");
     STR(kinds("/ab", false), "g");
+    end();
+}
+
+static void a_missed_replacement_of_a_recipe_is_no_erasure(void)
+{
+    begin();
+    change(OP_CREATE, "/a", "");
+    change(OP_CREATE, "/tidelock", "");
+    change(OP_CREATE, ERASURES_PATH, "");
+    is_recording = false;
+    change(OP_CREATE, ERASURES_PATH "/first", "");
+    STR(kinds("/a", false), "gc");
+    is_recording = true;
+    erase("n/other");
+    is_recording = false;
+    change(OP_CREATE, ERASURES_PATH "/second", "");
+    STR(kinds("/a", false), "ggc");
+    erase_with("n/a", 2);
+    STR(kinds("/a", false), "g");
     end();
 }
 
@@ -531,6 +557,7 @@ int main(void)
     TEST(a_state_without_a_transaction_does_not_date_the_history);
     TEST(missed_transactions_and_failed_writes_leave_gaps);
     TEST(an_erasure_removes_only_its_nodes_and_a_missed_one_removes_all);
+    TEST(a_missed_replacement_of_a_recipe_is_no_erasure);
     TEST(a_later_acl_protects_earlier_values_after_the_deletion);
     TEST(a_deleted_directory_protects_its_children_also_without_its_own_history);
     TEST(a_queue_is_recorded_and_does_not_push_out_a_quiet_node);

@@ -46,6 +46,10 @@ static int request_erasure(struct requests *q, struct rpc_values *v, struct job 
     write_put_want(q, &r, &w);
     write_put_want(q, &r,
                    &(struct want){ .kind = WANT_DELETE, .path = w.path, .version = -1 });
+    write_put_want(q, &r,
+                   &(struct want){ .kind = WANT_SET, /* see erasure_last() */
+                                   .path = BYTES_LIT(ERASURES_PATH),
+                                   .version = -1 });
     return write_end(q, v, &r, j);
 }
 
