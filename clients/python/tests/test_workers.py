@@ -139,6 +139,16 @@ async def test_a_stray_cancellation_is_a_failed_item(client, server, path):
     assert worker.cancelled() and letter.data == b"future" and "CancelledError" in letter.error
 
 
+@pytest.mark.parametrize("method, args", [("give_up", ["no"]), ("retry", []), ("give_back", [])])
+@in_loop
+async def test_a_refusal_without_await_keeps_the_item(client, server, path, method, args):
+    await client.queue(path).add("item", max_attempts=1)
+    async with await client.queue(path).claim() as job:
+        getattr(job, method)(*args).close()
+    letter, = await client.queue(path).dead_letters()
+    assert method in letter.error
+
+
 def test_a_lease_keeps_no_finished_item(client, path):
     def handle(job):
         holds.append(weakref.ref(job._hold))

@@ -8,7 +8,7 @@ import functools
 import inspect
 import math
 from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Counter, Generator, List, Optional,
-                    Tuple, TypeVar)
+                    Tuple, TypeVar, cast)
 
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
@@ -16,7 +16,7 @@ from ._core.grants import Block, Hold
 from ._core.request import NO_GUARDS, Write
 from ._guards import Fence, remove_fences
 from ._loop_driver import LoopDriver
-from .errors import Error
+from .errors import Error, make_error
 from .values import MemberState
 
 if TYPE_CHECKING:
@@ -328,11 +328,22 @@ class AsyncPartition(AsyncGrant):
         self.number = number
 
 
+def _refusing(method: F) -> F:
+    """The call alone keeps a block from removing its item, in case `await` was forgotten."""
+    @functools.wraps(method)
+    def call(claim: AsyncClaim, *args: Any, **options: Any) -> Any:
+        claim._refusal = method.__name__
+        return method(claim, *args, **options)
+    return cast(F, call)
+
+
 class AsyncClaim(AsyncGrant, BaseClaim):
     """A queue item that is delivered again unless `done` is called. Releasing it gives it back.
 
     An ``async with`` block calls `done` if it ends normally, and `give_back` otherwise.
     """
+
+    _refusal = ""
 
     async def done(self, *, timeout: Optional[float] = None) -> None:
         """Removes the item permanently. Raises `LockLost` if another worker may get it."""
@@ -341,6 +352,7 @@ class AsyncClaim(AsyncGrant, BaseClaim):
             raise lost
         self._require_done()
 
+    @_refusing
     async def give_back(self, *, unused: bool = False, timeout: Optional[float] = None) -> None:
         """Returns the item to the queue. Unless it is `unused`, this is a failed attempt."""
         await self._end(timeout, unused=unused)
@@ -349,6 +361,7 @@ class AsyncClaim(AsyncGrant, BaseClaim):
         """Restarts the lease. Raises `LockLost` if the claim has ended."""
         await self._driver.run(ops.claim_extend(self._hold, timeout))
 
+    @_refusing
     async def retry(self, delay: Optional[float] = None, error: Optional[str] = None, *,
                     timeout: Optional[float] = None) -> bool:
         """Ends the claim as a failed attempt. The item keeps `error`, and is queued again.
@@ -359,11 +372,14 @@ class AsyncClaim(AsyncGrant, BaseClaim):
         result = await self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
         return bool(result["dead"])
 
+    @_refusing
     async def give_up(self, error: str, *, timeout: Optional[float] = None) -> None:
         """Makes the item a dead letter that keeps `error`. Raises `LockLost` like `retry`."""
         await self._driver.run(ops.claim_retry(self._hold, None, error, timeout, give_up=True))
 
     async def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
+        if self._refusal and not error and self.held:
+            error = make_error("bad_params", f"`{self._refusal}` has failed, or was not awaited")
         self._note_failure(error)
         if error or not self._needs_done():
             return await super()._finish(error)
