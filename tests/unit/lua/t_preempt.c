@@ -92,8 +92,6 @@ static void a_recipe_that_was_left_works_again_and_has_written_nothing(void)
 /* Each operation follows a chain of colliding keys for thousands of names that are not in it. */
 static void a_slow_loop_of_the_host_ends_by_the_clock(void)
 {
-    struct buf args = { 0 };
-
 #ifdef __SANITIZE_ADDRESS__
     begin(1); /* the stall limit is higher, although Lua itself is no slower */
 #else
@@ -104,6 +102,14 @@ static void a_slow_loop_of_the_host_ends_by_the_clock(void)
                "for i = 1, 20000 do kinds['a' .. i] = 'any?' end "
                "for i = 1, 3 do tx:check(t, kinds) end"),
            "over_budget: time"));
+    bench_fini(&b);
+}
+
+static void a_repeated_key_ends_the_slow_decoding_of_a_map(void)
+{
+    struct buf args = { 0 };
+
+    begin(60000);
     buf_put(&args, "\xdf\x00\x02\x04\x00", 5); /* a map of 1,024 + 131,072 entries */
     for (uint32_t i = 1, key = 1023; i <= 1024; i++, key += 1023) {
         buf_put(&args,
@@ -114,7 +120,7 @@ static void a_slow_loop_of_the_host_ends_by_the_clock(void)
     for (int i = 0; i < 131072; i++)
         buf_put(&args, (uint8_t[]){ 0xa1, (uint8_t) ('0' + i % 64), 0xc0 }, 3);
     OK(has(bench_text(&b, bench_call_packed(&b, 1, "honest.f", buf_bytes(&args))),
-           "a map has the key 0 twice")); /* which ends the decoding early */
+           "a map has the key 0 twice"));
     buf_fini(&args);
     bench_fini(&b);
 }
@@ -268,6 +274,7 @@ int main(void)
     TEST(the_compiler_is_left_when_it_rehashes_colliding_constants);
     TEST(a_recipe_that_was_left_works_again_and_has_written_nothing);
     TEST(a_slow_loop_of_the_host_ends_by_the_clock);
+    TEST(a_repeated_key_ends_the_slow_decoding_of_a_map);
     TEST(signals_at_random_moments_corrupt_nothing);
     TEST(the_deadlines_of_a_request_end_a_slow_run_first_and_then_a_check);
     TEST(an_error_looks_up_only_names_that_it_shows_and_none_after_the_deadline);
