@@ -164,9 +164,10 @@ tidelock_layer(lua "lua/sandbox;lua/api;lua/host" tl_resolver PkgConfig::LUA Pkg
 tidelock_layer(trial lua/trial tl_lua)
 tidelock_layer(sasl core/sasl tl_base)
 target_link_libraries(tl_sasl PRIVATE PkgConfig::GSASL)
+tidelock_layer(json core/json tl_rpc tl_tls)
 tidelock_layer(health core/health tl_base)
 tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
-target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_archive tl_health tl_history)
+target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_archive tl_health tl_history tl_json)
 tidelock_layer(offline core/offline tl_server)
 foreach(kind html css js)
   file(GLOB parts CONFIGURE_DEPENDS core/server/admin/page/*.${kind})
@@ -227,7 +228,7 @@ set_target_properties(tidelock-local PROPERTIES C_VISIBILITY_PRESET hidden
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/tidelockd\\.c$")
 add_library(tl_cli STATIC ${cli_sources}) # all but main(), so that tests can link it
-target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_sasl tl_archive tl_health)
+target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_sasl tl_archive tl_health tl_json)
 add_executable(tidelock cli/main.c)
 target_link_libraries(tidelock tl_cli)
 

@@ -34,6 +34,7 @@ allowed() {
     core/backup) echo "core/kv core/tree core/machine" ;;
     core/archive) echo "core/kv core/tree core/access core/machine core/backup" ;;
     core/replica) echo "$machine core/paxos" ;;
+    core/json) echo "core/rpc core/tls" ;;
     core/log) echo "core/paxos" ;;
     core/client/protocol) echo "core/rpc" ;;
     core/client) echo "$client" ;;
@@ -49,13 +50,15 @@ allowed() {
     core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/history core/server/peers" ;;
     core/server/clients) echo "$service core/backup" ;;
     core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
+    core/server/clients/http) echo "$service core/rpc core/json core/server/clients/msgpack" ;;
     core/server/clients/zookeeper) echo "$service core/sasl core/jute" ;;
-    core/server/admin) echo "$machine $lua $loop core/rpc core/tls core/health core/history core/server/peers core/server/clients" ;;
+    core/server/admin) echo "$machine $lua $loop core/rpc core/tls core/health core/history core/server/peers core/server/clients \
+core/server/clients/http" ;;
     core/server) echo "$service core/rpc core/sasl core/jute core/backup core/replica core/log core/server/peers \
 core/archive core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     core/offline) echo "$service core/sasl core/backup core/archive core/replica core/log core/paxos" ;;
     core/local) echo "core/client core/server/setup core/server" ;;
-    cli/common) echo "$client core/health" ;;
+    cli/common) echo "$client core/health core/json" ;;
     cli/exec) echo "$client cli/common" ;;
     cli/nodes | cli/coordination) echo "$command cli/exec" ;;
     cli/history) echo "$command core/tree core/archive" ;;

@@ -8,12 +8,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/common/json.h"
 #include "core/base/check.h"
 #include "core/base/json_parser.h"
 #include "core/base/list.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/json/json.h"
 #include "core/rpc/rpc.h"
 
 /* A stream has no end that would limit these. No valid import comes near them. */
@@ -93,15 +93,24 @@ static bool pack_number(struct parse *p, enum json_kind kind, struct buf *out)
     return p->json.why == NULL;
 }
 
-/* `keys` gathers every key as LEB128 length and bytes, to find one that comes twice. */
-static bool key_is_new(struct bytes keys, struct bytes key)
+static int compare_keys(const void *a, const void *b)
 {
-    struct reader r = reader_of(keys);
+    return bytes_cmp(*(const struct bytes *) a, *(const struct bytes *) b);
+}
 
-    while (reader_left(&r) > 0) {
-        if (bytes_equal(read_bytes(&r, keys.len), key)) return false;
-    }
-    return true;
+/* `keys` has `count` keys, each as LEB128 length and bytes. Sorting keeps large objects cheap. */
+static bool has_duplicate(struct bytes keys, uint32_t count)
+{
+    if (count < 2) return false;
+    struct bytes *sorted = mem_alloc(count * sizeof *sorted);
+    struct reader r = reader_of(keys);
+    bool found = false;
+
+    for (uint32_t i = 0; i < count; i++) sorted[i] = read_bytes(&r, keys.len);
+    qsort(sorted, count, sizeof *sorted, compare_keys);
+    for (uint32_t i = 1; i < count; i++) found |= bytes_equal(sorted[i - 1], sorted[i]);
+    free(sorted);
+    return found;
 }
 
 static bool parse_key(struct parse *p, struct buf *content, struct buf *keys, uint32_t count)
@@ -109,9 +118,6 @@ static bool parse_key(struct parse *p, struct buf *content, struct buf *keys, ui
     if (!json_parse_member(&p->json, count)) return false;
     if (p->stream != NULL && count == STREAM_MEMBERS_MAX) {
         return wrong(p, "an object has more than 10000 members");
-    }
-    if (!key_is_new(buf_bytes(keys), p->json.text)) {
-        return wrong(p, "an object has a duplicate key");
     }
     buf_put_bytes(keys, p->json.text);
     return pack_text(p, content);
@@ -130,6 +136,7 @@ static bool parse_container(struct parse *p, bool object, struct buf *out)
         count++;
     }
     p->depth--;
+    if (object && has_duplicate(buf_bytes(&keys), count)) wrong(p, "an object has a duplicate key");
     if (p->json.why == NULL) {
         (object ? pack_map : pack_array)(out, count);
         buf_put_bytes_raw(out, buf_bytes(&content));
@@ -211,7 +218,7 @@ static bool is_after_trailing_comma(const struct parse *p)
 
 static const char *describe_error(const struct parse *p)
 {
-    static char room[240];
+    static _Thread_local char room[240];
     const uint64_t line = p->dropped_lines + count_newlines(p->start, p->json.at) + 1;
     const char *hint = is_after_trailing_comma(p)
                            ? "remove the trailing comma"
