@@ -18,6 +18,9 @@
 #include "core/base/limits.h"
 
 #define TREE_LEASES  "/tidelock/leases"
+/* TREE_REQUEST_KEYS/<digest of a key>.<user> is an ephemeral node of the session that executes the
+ * request with that Idempotency-Key. Its data is the request's digest. */
+#define TREE_REQUEST_KEYS "/tidelock/request-keys"
 #define LEASE_RECIPE "_lease"
 /* The origin server forwards this name, because a leader of 0.5.0 quotes it in its error. */
 #define LEASE_RECIPE_FORWARDED                                                             \
@@ -27,6 +30,7 @@
 
 enum {
     LEASE_NODES_MAX = 100,         /* a renewal rewrites and returns them all */
+    REQUEST_DIGEST_DIGITS = 32,    /* `_lease.claim` takes two digests, in hexadecimal */
     LEASE_BOUND_UNIT_MS = 1 << 20, /* of the bound in a stored timeout */
     /* The origin server turns the argument of a call into a MessagePack bin 16 of this size: a text,
      * padded with zeros. It is too long for the recipe log of a leader of 0.5.0, which would show a handle. */

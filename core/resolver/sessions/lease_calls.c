@@ -1,4 +1,4 @@
-/* lease_calls.c -- the functions `keep`, `renew` and `release` of leases (core/session/lease.h).
+/* lease_calls.c -- the functions `keep`, `renew`, `release` and `claim` of leases (core/session/lease.h).
  *
  * They are calls, so every client can send them, and each runs once in its caller's session. No error has
  * the code ERR_SESSION_EXPIRED, which a client would take for the end of its own session. */
@@ -218,6 +218,7 @@ static size_t record_nodes(struct resolver *r, struct kept_session *l)
            kv_next(&r->pending.view, buf_bytes(&prefix), &key)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
+        if (bytes_begin_with(path, BYTES_LIT(TREE_REQUEST_KEYS "/"))) continue;
         CHECK(node_read_head(&r->pending.view, path, &n));
         buf_put_bytes(&l->record, path);
         buf_put_uint(&l->record, n.czxid);
@@ -436,17 +437,50 @@ static void release(struct resolver *r, const struct asker *a, const struct kept
     else refuse(r, a, ERR_QUARANTINED, QUARANTINE_WHY);
 }
 
-/* --- requests --- */
+/* --- claim --- */
 
-static bool is_handle_of(struct bytes handle, const struct kept_session *l)
+static void answer_handle(struct resolver *r, const struct asker *a, const struct session *s)
 {
-    struct buf expected = { 0 };
+    struct buf handle = { 0 }, value = { 0 };
 
-    put_handle(&expected, &l->session);
-    const bool is_equal = bytes_equal_secret(handle, buf_bytes(&expected));
+    put_handle(&handle, s);
+    put_text(&value, buf_bytes(&handle));
+    txn_answer(r, a, &(struct result){ .index = -1, .value = buf_bytes(&value) });
+    buf_fini(&handle);
+    buf_fini(&value);
+}
 
-    buf_fini(&expected);
-    return is_equal;
+/* Keys take at most half of a user's sessions, so that its other clients can still connect. */
+static bool has_room_for_key(struct resolver *r, const struct asker *a)
+{
+    const struct user_usage *u = principal_usage(r, a);
+
+    return u == NULL || share_has_room(r->shares, u, SHARE_SESSIONS, u->used[SHARE_SESSIONS]);
+}
+
+static void claim_new(struct resolver *r, const struct asker *a, const struct session *own,
+                      struct bytes path, struct bytes request)
+{
+    struct node n;
+
+    bookkeeping_delete(&r->tx, path); /* of a session that is ending */
+    if (r->full) {
+        refuse(r, a, ERR_DISK_FULL, "there is no disk space to store an Idempotency-Key");
+    } else if (!has_room_for_key(r, a)) {
+        refuse(r, a, ERR_BUSY,
+               "each Idempotency-Key holds a session, and this user has half of "
+               "user-sessions-max: retry later, or raise that setting");
+    } else if (node_read_head(&r->tx.over.view, path, &n) ||
+               !bookkeeping_make_parents(&r->tx, path, NODE_STAYS)) {
+        refuse(r, a, ERR_RESERVED,
+               "other nodes are in the way in " TREE_REQUEST_KEYS ": delete them");
+    } else {
+        tx_append(&r->tx, &(struct op){ .kind = OP_CREATE,
+                                        .path = path,
+                                        .data = request,
+                                        .owner = own->id });
+        if (!txn_put_off_for_recall(r)) answer_handle(r, a, own);
+    }
 }
 
 static bool is_user_of(struct resolver *r, const struct asker *a,
@@ -461,6 +495,45 @@ static bool is_user_of(struct resolver *r, const struct asker *a,
     return user.len == 0 || bytes_equal(user, bytes_str(who.name));
 }
 
+/* Returns the handle of the first session that has claimed the key. All attempts then use that
+ * session and the same seq, so the request is applied once. */
+static void claim(struct resolver *r, const struct asker *a, struct bytes digests,
+                  struct kept_session *l)
+{
+    const struct bytes request =
+        bytes_of(digests.ptr + REQUEST_DIGEST_DIGITS, REQUEST_DIGEST_DIGITS);
+    struct session own;
+    struct node n;
+
+    if (!session_read(&r->pending.view, a->session, &own)) {
+        refuse(r, a, ERR_BAD_PARAMS, "a claim needs a session");
+        return;
+    }
+    buf_printf(&l->path, TREE_REQUEST_KEYS "/%.*s.", REQUEST_DIGEST_DIGITS,
+               (const char *) digests.ptr);
+    buf_put_bytes_raw(&l->path, session_user(&r->pending.view, own.id));
+    if (!node_read(&r->pending.view, buf_bytes(&l->path), &n)) n.owner = 0;
+    const bool is_same = n.owner != 0 && bytes_equal(n.data, request);
+
+    if (!session_read(&r->pending.view, n.owner, &l->session))
+        claim_new(r, a, &own, buf_bytes(&l->path), request);
+    else if (is_same && is_user_of(r, a, l)) answer_handle(r, a, &l->session);
+    else refuse(r, a, ERR_REFUSED, "this Idempotency-Key was used for another request");
+}
+
+/* --- requests --- */
+
+static bool is_handle_of(struct bytes handle, const struct kept_session *l)
+{
+    struct buf expected = { 0 };
+
+    put_handle(&expected, &l->session);
+    const bool is_equal = bytes_equal_secret(handle, buf_bytes(&expected));
+
+    buf_fini(&expected);
+    return is_equal;
+}
+
 static void resolve(struct resolver *r, const struct asker *a, const struct request *q)
 {
     struct bytes padded = bytes_of(q->args.ptr + 3, LEASE_ARGUMENT_BYTES);
@@ -470,6 +543,8 @@ static void resolve(struct resolver *r, const struct asker *a, const struct requ
 
     if (bytes_equal(q->function, BYTES_LIT("keep"))) {
         keep(r, a, q, number_at_start(argument), &l);
+    } else if (bytes_equal(q->function, BYTES_LIT("claim"))) {
+        claim(r, a, argument, &l);
     } else if (!lease_read(r, number_at_start(argument), &l)) {
         if (releases) answer_release(r, a, false);
         else refuse(r, a, ERR_GUARD_FAILED, "the lease has expired or was released");

@@ -2,7 +2,6 @@
 #include "core/server/admin/admin.h"
 
 #include <stdio.h>
-#include <strings.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
@@ -13,6 +12,7 @@
 #include "core/server/admin/page.h"
 #include "core/server/admin/queues.h"
 #include "core/server/admin/http_conn.h"
+#include "core/server/clients/http/guard.h"
 #include "core/server/loop/stats.h"
 #include "core/server/peers/notes.h"
 #include "core/server/peers/stats.h"
@@ -146,40 +146,6 @@ bool admin_answers(struct http_conn *v, const struct http_request *r)
     return read && looked && (!is_api(r) || has_fetched(v, r));
 }
 
-/* Host names ignore case, and may end with the dot of the DNS root. */
-static bool is_name(struct bytes name, const char *own)
-{
-    size_t len = strlen(own);
-
-    if (name.len > 0 && name.ptr[name.len - 1] == '.') name.len--;
-    if (len > 0 && own[len - 1] == '.') len--;
-    return name.len == len && strncasecmp((const char *) name.ptr, own, len) == 0;
-}
-
-static bool is_host(struct bytes name, const struct address *a)
-{
-    return address_given(a) && is_name(name, a->host);
-}
-
-/* Accepts only IP addresses and configured names, which defeats DNS rebinding. */
-static bool is_own_host(const struct config *c, struct bytes name)
-{
-    char text[ADDRESS_HOST_MAX];
-    struct sockaddr_storage number;
-    struct address a = { .port = 1 };
-
-    if (name.len == 0 || is_name(name, "localhost")) return true;
-    if (name.len >= sizeof text) return false;
-    memcpy(a.host, name.ptr, name.len);
-    if (address_number(&a, &number)) return true;
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        if (is_host(name, &c->members[i])) return true;
-    }
-    return is_host(name, &c->admin) || is_host(name, &c->client) ||
-           is_host(name, &c->peer) || is_host(name, &c->advertise) ||
-           is_host(name, &c->advertise_peer);
-}
-
 static void answer_line(struct http_reply *reply, int status, const char *line)
 {
     reply->status = status;
@@ -241,11 +207,8 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
 {
     struct admin *a = v->admin;
 
-    if (!is_own_host(a->config, r->host)) {
-        answer_line(reply, 421,
-                    "the Host header does not match this server: in the URL, use the "
-                    "server's IP address, or a host name that appears in its "
-                    "configuration (such as in `admin` or `advertise`)");
+    if (!http_is_own_host(a->config, r->host)) {
+        answer_line(reply, 421, HTTP_WRONG_HOST);
     } else if (is_path(r, "/livez") || is_path(r, "*")) {
         answer_line(reply, 200, "ok");
     } else if (a->driver == NULL) {
@@ -259,7 +222,7 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
         answer_inside(v, r, reply);
     } else {
         answer_line(reply, 404,
-                    "not found; the endpoints are /livez, /readyz, /leader, /metrics and / "
+                    "not found; the endpoints are /livez, /readyz, /leader, /metrics, /v1/ and / "
                     "(the admin page)");
     }
 }
@@ -306,6 +269,12 @@ static void on_connection(uv_stream_t *listener, int status)
     if (status != 0 || !accept_budget_take(accepts, listener)) return;
     http_conn_accept(a, listener);
     start_timer(a);
+}
+
+static void adopt(void *ctx, const struct http_socket *socket)
+{
+    http_conn_adopt(ctx, socket);
+    start_timer(ctx);
 }
 
 static void on_sleeps(uv_prepare_t *prepare)
@@ -412,6 +381,7 @@ void admin_start(struct admin *a, struct driver *driver, const char *data,
                  const char *state)
 {
     a->driver = driver;
+    http_api_init(&a->api, a->service, adopt, a);
     a->queues = mem_zalloc(sizeof *a->queues);
     a->system.data = data;
     a->system.state = state;

@@ -1,10 +1,11 @@
-/* admin.h -- the admin port: a read-only HTTP interface for operators.
+/* admin.h -- the admin port: an HTTP interface for operators and applications.
  *
  *     /livez    200 while the event loop runs
  *     /readyz   200 if this server can serve clients; ?reads=any, ?writes, ?verbose
  *     /leader   200 on the leader
  *     /metrics  for Prometheus: metrics.h
  *     /         the admin page, which reads /api/... (api.h); see login.h
+ *     /v1/...   the HTTP API; the connection moves to core/server/clients/http
  *
  * A server with `tls` accepts HTTPS on the same port.
  *
@@ -18,6 +19,7 @@
 #include "core/server/admin/cluster_health.h"
 #include "core/server/admin/health.h"
 #include "core/server/admin/system.h"
+#include "core/server/clients/http/api.h"
 #include "core/server/clients/service.h"
 #include "core/server/net/listener.h"
 
@@ -36,6 +38,7 @@ struct admin {
     uv_timer_t reports; /* sends health reports to the other servers */
     uv_prepare_t sleeps;
     bool listening, path_listening, stopping;
+    struct http_api_port api;
     struct list http_conns, dirties;
     uint64_t spent_ns; /* the time spent on requests; each tick pays off one slice */
     uint64_t asked_ms; /* when a probe last started a linearizable read */

@@ -10,7 +10,7 @@
 #define CORE_SERVER_ADMIN_API_FETCH_H
 
 #include "core/server/admin/admin.h"
-#include "core/server/admin/http.h"
+#include "core/server/clients/http/message.h"
 #include "core/server/admin/session_lookup.h"
 
 struct api_history;

@@ -94,6 +94,17 @@ static void answer(struct http_conn *v, const struct http_request *r)
     buf_fini(&reply.body);
 }
 
+/* From now on, the limits of client connections apply. */
+static bool move_to_api(struct http_conn *v)
+{
+    struct http_socket socket;
+
+    if (http_socket_take(&socket, &v->tls, buf_bytes(&v->in)))
+        http_api_adopt(&v->admin->api, &socket);
+    http_conn_close(v);
+    return false;
+}
+
 /* Returns false if the next request is incomplete or must wait. */
 static bool take_one(struct http_conn *v, uint64_t now_ms)
 {
@@ -105,6 +116,10 @@ static bool take_one(struct http_conn *v, uint64_t now_ms)
     if (status == 0 && !v->input_ended) return false;
     if (status == 0) {
         v->last = true;
+    } else if (r.is_api && (v->admin->driver == NULL || v->admin->stopping)) {
+        refuse(v, 503, "the server is starting or stopping: use another server");
+    } else if (r.is_api) {
+        return move_to_api(v);
     } else if (status == 200) {
         if (admin_is_busy(v->admin, &r, v->served_ms == now_ms)) return false;
         if (v->waits_ms == 0) v->waits_ms = now_ms + admin_waits_ms(&r);
@@ -195,8 +210,9 @@ static void on_plaintext(void *ctx, struct bytes received)
     if (v->last) return;
     if (v->in.len == 0) v->since_ms = now_ms;
     buf_put_bytes_raw(&v->in, received);
-    if (v->in.len > 2 * HTTP_HEAD_BYTES_MAX) http_conn_close(v);
+    if (out_is_dirty(&v->out)) flush(v); /* the end of a TLS handshake */
     take(v, now_ms);
+    if (v->in.len > 2 * HTTP_HEAD_BYTES_MAX) http_conn_close(v);
 }
 
 static void on_tls_failed(void *ctx, const char *why)
@@ -287,7 +303,7 @@ struct http_conn *http_conn_to_evict(const struct admin *a)
     return oldest;
 }
 
-void http_conn_accept(struct admin *a, uv_stream_t *listener)
+static struct http_conn *http_conn_new(struct admin *a, uv_handle_type type)
 {
     struct http_conn *v = mem_zalloc(sizeof *v);
 
@@ -295,18 +311,38 @@ void http_conn_accept(struct admin *a, uv_stream_t *listener)
     v->since_ms = uv_now(a->loop);
     list_init(&v->member);
     list_push(&a->http_conns, &v->member);
-    CHECK((listener->type == UV_TCP ? uv_tcp_init(a->loop, &v->tcp)
-                                    : uv_pipe_init(a->loop, &v->pipe, 0)) == 0);
+    CHECK((type == UV_TCP ? uv_tcp_init(a->loop, &v->tcp)
+                          : uv_pipe_init(a->loop, &v->pipe, 0)) == 0);
     v->stream.data = v;
     out_init(&v->out, &v->stream, &a->dirties);
-    accept_tls(v, listener->type == UV_TCP ? a->service->keyring : NULL);
-    if (uv_accept(listener, &v->stream) != 0 ||
-        uv_read_start(&v->stream, on_buffer, on_read) != 0) {
+    accept_tls(v, type == UV_TCP ? a->service->keyring : NULL);
+    return v;
+}
+
+static void begin(struct http_conn *v, bool is_open)
+{
+    if (!is_open || uv_read_start(&v->stream, on_buffer, on_read) != 0) {
         http_conn_close(v);
         return;
     }
     identify(v);
-    struct http_conn *evicted = http_conn_to_evict(a);
+    struct http_conn *evicted = http_conn_to_evict(v->admin);
 
     if (evicted != NULL) http_conn_close(evicted);
+}
+
+void http_conn_accept(struct admin *a, uv_stream_t *listener)
+{
+    struct http_conn *v = http_conn_new(a, listener->type);
+
+    begin(v, uv_accept(listener, &v->stream) == 0);
+}
+
+/* The next tick answers the request. */
+void http_conn_adopt(struct admin *a, const struct http_socket *socket)
+{
+    struct http_conn *v = http_conn_new(a, socket->type);
+
+    buf_put_bytes_raw(&v->in, socket->input);
+    begin(v, http_socket_give(socket, &v->tls));
 }

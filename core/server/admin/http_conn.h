@@ -7,7 +7,7 @@
 
 #include "core/server/admin/admin.h"
 #include "core/server/admin/api_fetch.h"
-#include "core/server/admin/http.h"
+#include "core/server/clients/http/message.h"
 
 struct http_conn {
     struct admin *admin;
@@ -38,6 +38,7 @@ struct http_conn {
 };
 
 void http_conn_accept(struct admin *a, uv_stream_t *listener);
+void http_conn_adopt(struct admin *a, const struct http_socket *socket);
 /* Chooses a connection to close, or returns NULL if the connection limit is not exceeded. Finds
  * the client address with the most connections, and picks its longest-waiting one. */
 struct http_conn *http_conn_to_evict(const struct admin *a);

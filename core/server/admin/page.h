@@ -3,7 +3,7 @@
 #ifndef CORE_SERVER_ADMIN_PAGE_H
 #define CORE_SERVER_ADMIN_PAGE_H
 
-#include "core/server/admin/http.h"
+#include "core/server/clients/http/message.h"
 
 void page_answer(struct http_reply *reply);
 

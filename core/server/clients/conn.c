@@ -23,6 +23,7 @@ static void on_closed(uv_handle_t *handle)
     tls_accept_fini(&c->tls_accept);
     out_fini(&c->out);
     held_output_clear(&c->held);
+    buf_fini(&c->relayed);
     buf_fini(&c->in);
     free(c->parting);
     free(c);
@@ -170,7 +171,7 @@ struct buf *conn_out(struct conn *c)
 {
     if (conn_output_bytes(c) > CONN_OUT_MAX) conn_doom(c);
     if (c->is_behind && !c->is_notifying) return held_output_buf(&c->held, c->service->feed.zxid);
-    return out_buf(&c->out);
+    return conn_messages(c);
 }
 
 /* --- TLS --- */

@@ -51,9 +51,22 @@ static inline void conn_retry(struct conn *c)
     conn_wake(c);
 }
 
+static inline size_t conn_unsent_bytes(const struct conn *c)
+{
+    return out_queued(&c->out) + c->relayed.len;
+}
+
 static inline size_t conn_output_bytes(const struct conn *c)
 {
-    return out_queued(&c->out) + held_output_bytes(&c->held);
+    return conn_unsent_bytes(c) + held_output_bytes(&c->held);
+}
+
+/* To append a message that is not held back. */
+static inline struct buf *conn_messages(struct conn *c)
+{
+    if (c->wire->relay == NULL) return out_buf(&c->out);
+    conn_wake(c);
+    return &c->relayed;
 }
 
 /* Updates what its output takes of the server's and its user's memory. */

@@ -71,7 +71,7 @@ static size_t messages_take(struct conn *c, struct bytes in)
 static void input_left(struct conn *c, size_t used)
 {
     struct service *s = c->service;
-    const size_t bytes = c->in.len + c->tls_accept.handshake_bytes;
+    const size_t bytes = c->in.len + c->tls_accept.handshake_bytes + c->relay_bytes;
 
     if (used > 0 || c->in_counted == 0) c->message_ms = uv_now(s->loop);
     s->in_bytes += bytes - c->in_counted;
@@ -260,12 +260,27 @@ static void input_continue(struct conn *c)
 
 /* --- steps --- */
 
+/* The relayed messages may have kept jobs and events waiting for room. */
+static void relay(struct conn *c)
+{
+    if (c->wire->relay == NULL || c->closing) return;
+    const bool had_messages = c->relayed.len > 0;
+
+    c->wire->relay(c);
+    if (c->closing) return;
+    conn_count_output(c);
+    if (had_messages && c->feed_waits) watches_schedule(c);
+    if (had_messages && !(list_empty(&c->confirmed) && list_empty(&c->queued))) conn_wake(c);
+    input_left(c, 0);
+}
+
 static void work(struct conn *c)
 {
     if (c->doomed) conn_reject(c, "the client is not reading the server's responses");
     if (c->ending && held_output_bytes(&c->held) == 0) conn_part(c);
     if (c->closing) return;
     dispatch_resume(c);
+    relay(c);
     input_continue(c);
     poll_if_room(c);
 }
@@ -346,24 +361,23 @@ static void address_take(struct conn *c)
     }
 }
 
-static void stream_init(struct conn *c, const uv_stream_t *listener)
+static void stream_init(struct conn *c, uv_handle_type type)
 {
     uv_loop_t *loop = c->service->loop;
 
-    CHECK((listener->type == UV_TCP ? uv_tcp_init(loop, &c->tcp)
-                                    : uv_pipe_init(loop, &c->pipe, 0)) == 0);
+    CHECK((type == UV_TCP ? uv_tcp_init(loop, &c->tcp) : uv_pipe_init(loop, &c->pipe, 0)) == 0);
     c->stream.data = c;
 }
 
-void conn_accept(struct entrance *e)
+struct conn *conn_new(struct service *s, struct protocol_listener *listener,
+                      uv_handle_type type)
 {
-    struct service *s = e->service;
-    struct conn *c = mem_zalloc(sizeof *c + e->protocol_listener->wire->conn_bytes);
+    struct conn *c = mem_zalloc(sizeof *c + listener->wire->conn_bytes);
 
     c->service = s;
-    c->wire = e->protocol_listener->wire;
-    c->protocol_listener = e->protocol_listener;
-    c->all = e->protocol_listener->all;
+    c->wire = listener->wire;
+    c->protocol_listener = listener;
+    c->all = listener->all;
     s->conns_count++;
     c->number = ++s->conns_ever;
     c->opened_ms = c->moved_ms = uv_now(s->loop);
@@ -383,16 +397,17 @@ void conn_accept(struct entrance *e)
     list_init(&c->auxiliaries);
     lease_client_init(&c->leases);
     list_push(&s->conns, &c->member);
-    stream_init(c, &e->stream);
+    stream_init(c, type);
     out_init(&c->out, &c->stream, &s->dirties);
     c->out.needs_last_record = c->wire->needs_last_record;
     tls_accept_open(c);
     auth_init(c);
     if (c->wire->conn_open != NULL) c->wire->conn_open(c);
-    if (uv_accept(&e->stream, &c->stream) != 0) {
-        conn_close(c);
-        return;
-    }
+    return c;
+}
+
+void conn_begin(struct conn *c)
+{
     address_take(c);
     admission_arrive(c);
     if (c->closing) return;
@@ -400,6 +415,14 @@ void conn_accept(struct entrance *e)
         (void) uv_tcp_nodelay(&c->tcp, 1); /* without it all works, only slower */
     }
     poll_if_room(c);
+}
+
+void conn_accept(struct entrance *e)
+{
+    struct conn *c = conn_new(e->service, e->protocol_listener, e->stream.type);
+
+    if (uv_accept(&e->stream, &c->stream) == 0) conn_begin(c);
+    else conn_close(c);
 }
 
 /* While others wait for memory for output, a client must read something between two sweeps. */

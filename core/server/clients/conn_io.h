@@ -13,6 +13,10 @@
 #include "core/server/clients/conn.h"
 
 void conn_accept(struct entrance *e);
+/* For a socket from elsewhere: open it in conn.stream between these two calls. */
+struct conn *conn_new(struct service *s, struct protocol_listener *listener,
+                      uv_handle_type type);
+void conn_begin(struct conn *c);
 /* One slice of the connection's work, for a step of another source. */
 void conn_resume(struct conn *c);
 /* Closes the connection if it is too slow to authenticate, send or read. */

@@ -31,15 +31,18 @@ static void discard_released(struct held_output *h)
     h->bytes_at = h->marks_at = 0;
 }
 
-void held_output_release(struct held_output *h, uint64_t zxid, struct out *out)
+bool held_output_is_due(const struct held_output *h, uint64_t zxid)
 {
-    while (h->marks_at < h->marks.len && mark_at(h, h->marks_at)->zxid <= zxid)
-        h->marks_at += sizeof(struct mark);
+    return h->marks_at < h->marks.len && mark_at(h, h->marks_at)->zxid <= zxid;
+}
+
+void held_output_release(struct held_output *h, uint64_t zxid, struct buf *out)
+{
+    while (held_output_is_due(h, zxid)) h->marks_at += sizeof(struct mark);
     const size_t end =
         h->marks_at < h->marks.len ? mark_at(h, h->marks_at)->at : h->bytes.len;
 
-    if (end > h->bytes_at)
-        buf_put(out_buf(out), h->bytes.ptr + h->bytes_at, end - h->bytes_at);
+    if (end > h->bytes_at) buf_put(out, h->bytes.ptr + h->bytes_at, end - h->bytes_at);
     h->bytes_at = end;
     if (h->marks_at == h->marks.len) held_output_clear(h);
     else if (h->bytes_at > h->bytes.len / 2) discard_released(h);

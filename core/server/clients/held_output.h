@@ -14,8 +14,9 @@ static inline size_t held_output_bytes(const struct held_output *h)
 
 /* To append messages that may show `zxid`, which never decreases. */
 struct buf *held_output_buf(struct held_output *h, uint64_t zxid);
+bool held_output_is_due(const struct held_output *h, uint64_t zxid);
 /* Moves the messages that show at most `zxid` to `out`. */
-void held_output_release(struct held_output *h, uint64_t zxid, struct out *out);
+void held_output_release(struct held_output *h, uint64_t zxid, struct buf *out);
 void held_output_clear(struct held_output *h); /* also frees its memory */
 
 #endif

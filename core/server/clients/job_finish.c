@@ -91,7 +91,7 @@ void job_end(struct job *j)
         job_over(j);
         while ((j = reply_next(c)) != NULL) job_over(j);
     }
-    if (c->out.pending.len + c->held.bytes.len > LOAD_SMALL_OUTPUT_BYTES)
+    if (c->out.pending.len + c->relayed.len + c->held.bytes.len > LOAD_SMALL_OUTPUT_BYTES)
         conn_count_output(c); /* its flush may be late */
     if (!c->reading || !list_empty(&c->queued)) conn_wake(c);
 }

@@ -82,6 +82,10 @@ struct client_protocol {
      * set conn.skips to the number of upcoming input bytes to discard. */
     void (*keep)(struct conn *c, struct buf *in);
 
+    /* (opt) For a protocol that translates another one. All encoded messages then go to
+     * conn.relayed and not to the socket, and each step of the connection calls this function. */
+    void (*relay)(struct conn *c);
+
     /* --- output: the outcome of a job --- */
     /* `why` is NULL if the code needs no explanation. */
     void (*refuse)(struct buf *out, struct job *j, int code, const char *why);

@@ -238,7 +238,7 @@ static struct work_source source_of(enum step_result (*step)(struct work_source 
     return (struct work_source){ .step = step, .stage = STAGE_CLIENTS, .account_id = account_id };
 }
 
-static struct protocol_listener *protocol_listener_of(struct service *s, const struct client_protocol *wire)
+struct protocol_listener *service_protocol(struct service *s, const struct client_protocol *wire)
 {
     struct protocol_listener *protocol_listener = s->protocol_listeners;
 
@@ -258,7 +258,7 @@ static struct entrance *entrance_new(struct service *s, const struct client_prot
     struct entrance *e = &s->entrances[s->entrances_count++];
     e->service = s;
     e->source = source_of(accept_step, ACCOUNT_SYSTEM);
-    e->protocol_listener = protocol_listener_of(s, wire);
+    e->protocol_listener = service_protocol(s, wire);
     return e;
 }
 

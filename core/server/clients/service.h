@@ -24,6 +24,8 @@
 void service_init(struct service *s, uv_loop_t *loop, const struct config *config);
 /* What the driver tells; give it to driver_open(). */
 struct driver_clients service_clients(struct service *s);
+/* Registers the protocol, if it is new. */
+struct protocol_listener *service_protocol(struct service *s, const struct client_protocol *wire);
 /* Listens for those who speak this wire. 0, or a code and one line in `why`. */
 int service_open(struct service *s, const struct client_protocol *wire,
                  struct address *address, char *why, size_t why_size);

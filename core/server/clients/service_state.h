@@ -264,6 +264,8 @@ struct conn {
     };
     struct out out;
     struct held_output held;
+    struct buf relayed; /* messages for client_protocol.relay, */
+    size_t relay_bytes; /* and what that function holds, which counts as input */
     struct slow_watcher slow;
     struct tls_accept tls_accept; /* detects TLS and decrypts the input */
     struct buf in;

@@ -137,7 +137,7 @@ static void on_fell_behind(void *ctx, uint64_t owner)
 static bool on_has_room(void *ctx, uint64_t owner, size_t bytes)
 {
     struct conn *c = conn_of(owner);
-    const size_t queued = out_queued(&c->out);
+    const size_t queued = conn_unsent_bytes(c);
 
     if (!gets_events(c)) return true;
     if (needs_review(c)) {
@@ -188,8 +188,13 @@ static void encode(struct conn *c, uint64_t zxid, const struct changes *changes,
     c->wire->events(c, zxid, changes, f, count);
     c->is_notifying = false;
     c->progress_ms = uv_now(c->service->loop); /* the events carry their zxid */
-    if (out_queued(&c->out) > c->out_counted + LOAD_SMALL_OUTPUT_BYTES) conn_count_output(c);
+    if (conn_unsent_bytes(c) > c->out_counted + LOAD_SMALL_OUTPUT_BYTES) conn_count_output(c);
     if (!has_responses) out_defer(&c->out, &c->service->deferred);
+}
+
+static void release_held(struct conn *c, uint64_t zxid)
+{
+    if (held_output_is_due(&c->held, zxid)) held_output_release(&c->held, zxid, conn_messages(c));
 }
 
 static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
@@ -200,7 +205,7 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
     struct service *s = ctx;
 
     if (!gets_events(c)) return true;
-    if (c->is_behind) held_output_release(&c->held, zxid - 1, &c->out);
+    if (c->is_behind) release_held(c, zxid - 1);
     s->meter.steps = 0;
     const bool may_continue = !event_acls_are_lost(s, zxid) &&
                               visible_events_choose(c, zxid, changes, &f, &count);
@@ -344,7 +349,7 @@ static void catch_up(struct conn *c)
     feed_catch_up(feed, owner_of(c));
     const uint64_t position = feed_position(feed, owner_of(c));
 
-    held_output_release(&c->held, position, &c->out);
+    release_held(c, position);
     c->is_behind = position != UINT64_MAX;
     if (feed_backlog(feed, owner_of(c)) == 0) c->slow.sweeps = 0;
 }

@@ -51,6 +51,7 @@ struct config {
     char admin_path[LISTENER_PATH_MAX]; /* on this Unix socket, too or only; or empty */
     bool admin_given;                   /* else it may be in use */
     bool admin_inside_all;              /* its page is for others than this machine, too */
+    enum http_api { HTTP_API_AUTO = 0, HTTP_API_ALL, HTTP_API_OFF } http_api;
     bool admin_data;                    /* the page shows what nodes hold */
     struct address zookeeper; /* listen here for ZooKeeper's clients; or not given */
     bool zookeeper_read_only;

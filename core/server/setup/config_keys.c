@@ -69,6 +69,10 @@ static const struct config_key keys[] = {
     { "admin-data", CONFIG_SWITCH, "Let the admin page show the contents of nodes, in "
                                    "addition to their names and sizes. Default: no",
       AT(admin_data) },
+    { "http-api", CONFIG_PARSED,
+      "Who may use the HTTP API on the admin port: `all`, or nobody (`off`). `auto` means all "
+      "with `access = closed`, and otherwise only this machine. Default: auto",
+      .set = config_set_http_api, .expected = "auto, all or off" },
     { "zookeeper", CONFIG_PARSED,
       "Address on which to listen for ZooKeeper clients, usually with port 2181. "
       "Default: disabled",

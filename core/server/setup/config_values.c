@@ -152,6 +152,13 @@ bool config_set_admin_inside(struct config *c, const char *value)
     return c->admin_inside_all || strcmp(value, "loopback") == 0;
 }
 
+bool config_set_http_api(struct config *c, const char *value)
+{
+    if (strcmp(value, "all") == 0) c->http_api = HTTP_API_ALL;
+    else c->http_api = strcmp(value, "off") == 0 ? HTTP_API_OFF : HTTP_API_AUTO;
+    return c->http_api != HTTP_API_AUTO || strcmp(value, "auto") == 0;
+}
+
 bool config_set_zookeeper(struct config *c, const char *value)
 {
     return address_parse(value, &c->zookeeper) == 0;

@@ -16,6 +16,7 @@ bool config_set_zone(struct config *c, const char *value);
 bool config_set_cluster(struct config *c, const char *value);
 bool config_set_client(struct config *c, const char *value);
 bool config_set_admin(struct config *c, const char *value);
+bool config_set_http_api(struct config *c, const char *value);
 bool config_set_admin_inside(struct config *c, const char *value);
 bool config_set_zookeeper(struct config *c, const char *value);
 bool config_set_sasl_users(struct config *c, const char *value);

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "core/base/rng.h"
-#include "core/server/admin/http.h"
+#include "core/server/clients/http/message.h"
 #include "tests/lib/tap.h"
 
 static struct http_request r;

@@ -37,7 +37,7 @@ static bool has_both_forms(const struct same_event *same)
 static void put_event(struct conn *c, const struct changes *changes,
                       const struct same_event *same, bool value)
 {
-    struct buf *out = out_buf(&c->out);
+    struct buf *out = conn_messages(c);
     const struct watch_firing *f = same->firings;
     const struct event *e = changes_at(changes, f->event);
     const bool data = value && (e->kind == EVENT_CREATED || e->kind == EVENT_CHANGED);

@@ -53,6 +53,10 @@ static int pack_lease_argument(struct buf *out, struct rpc_values *v, struct byt
                 v, ERR_BAD_PARAMS,
                 "this is not the handle of a lease, which is a number, a dash "
                 "and 32 hexadecimal digits");
+    } else if (bytes_equal(function, BYTES_LIT("claim"))) {
+        if (handle.len == 2 * REQUEST_DIGEST_DIGITS) memcpy(text, handle.ptr, handle.len);
+        if (strspn(text, "0123456789abcdef") != 2 * REQUEST_DIGEST_DIGITS)
+            return requests_refuse(v, ERR_BAD_PARAMS, "a claim needs two digests");
     } else {
         return requests_refuse(v, ERR_NO_FUNCTION,
                                "leases have `keep`, `renew` and `release`");
