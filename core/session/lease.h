@@ -17,11 +17,11 @@
 
 #include "core/base/limits.h"
 
-#define TREE_LEASES  "/tidelock/leases"
+#define TREE_LEASES "/tidelock/leases"
 /* TREE_REQUEST_KEYS/<digest of a key>.<user> is an ephemeral node of the session that executes the
  * request with that Idempotency-Key. Its data is the request's digest. */
 #define TREE_REQUEST_KEYS "/tidelock/request-keys"
-#define LEASE_RECIPE "_lease"
+#define LEASE_RECIPE      "_lease"
 /* The origin server forwards this name, because a leader of 0.5.0 quotes it in its error. */
 #define LEASE_RECIPE_FORWARDED                                                             \
     LEASE_RECIPE ": leases need version 0.6.0 or later on all servers"

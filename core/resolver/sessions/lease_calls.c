@@ -439,7 +439,8 @@ static void release(struct resolver *r, const struct asker *a, const struct kept
 
 /* --- claim --- */
 
-static void answer_handle(struct resolver *r, const struct asker *a, const struct session *s)
+static void answer_handle(struct resolver *r, const struct asker *a,
+                          const struct session *s)
 {
     struct buf handle = { 0 }, value = { 0 };
 
@@ -455,7 +456,8 @@ static bool has_room_for_key(struct resolver *r, const struct asker *a)
 {
     const struct user_usage *u = principal_usage(r, a);
 
-    return u == NULL || share_has_room(r->shares, u, SHARE_SESSIONS, u->used[SHARE_SESSIONS]);
+    return u == NULL ||
+           share_has_room(r->shares, u, SHARE_SESSIONS, u->used[SHARE_SESSIONS]);
 }
 
 static void claim_new(struct resolver *r, const struct asker *a, const struct session *own,
@@ -475,10 +477,9 @@ static void claim_new(struct resolver *r, const struct asker *a, const struct se
         refuse(r, a, ERR_RESERVED,
                "other nodes are in the way in " TREE_REQUEST_KEYS ": delete them");
     } else {
-        tx_append(&r->tx, &(struct op){ .kind = OP_CREATE,
-                                        .path = path,
-                                        .data = request,
-                                        .owner = own->id });
+        tx_append(&r->tx,
+                  &(struct op){
+                      .kind = OP_CREATE, .path = path, .data = request, .owner = own->id });
         if (!txn_put_off_for_recall(r)) answer_handle(r, a, own);
     }
 }

@@ -221,9 +221,10 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
     } else if (is_path(r, "/") || is_api(r)) {
         answer_inside(v, r, reply);
     } else {
-        answer_line(reply, 404,
-                    "not found; the endpoints are /livez, /readyz, /leader, /metrics, /v1/ and / "
-                    "(the admin page)");
+        answer_line(
+            reply, 404,
+            "not found; the endpoints are /livez, /readyz, /leader, /metrics, /v1/ and / "
+            "(the admin page)");
     }
 }
 

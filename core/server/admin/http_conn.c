@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
+#include "core/server/clients/http/guard.h"
 
 enum {
     STEP_MS = 5000, /* the time limit for receiving a request, and for sending a response */
@@ -319,6 +320,18 @@ static struct http_conn *http_conn_new(struct admin *a, uv_handle_type type)
     return v;
 }
 
+/* In a burst of API clients, most have not sent their request yet, and must not evict each other.
+ * The API gives back a connection that turns out to be a probe. */
+static bool overflows_to_api(const struct http_conn *v)
+{
+    const struct admin *a = v->admin;
+
+    return v->tls.state == TLS_ACCEPT_FRESH && a->driver != NULL && !a->stopping &&
+           count_open(a, NULL) > ADMIN_HTTP_CONNS_MAX / 2 &&
+           a->service->conns_count < a->service->conns_max / 2 &&
+           guard_why_unavailable(a->config, v->stream.type == UV_TCP, v->near) == NULL;
+}
+
 static void begin(struct http_conn *v, bool is_open)
 {
     if (!is_open || uv_read_start(&v->stream, on_buffer, on_read) != 0) {
@@ -326,6 +339,7 @@ static void begin(struct http_conn *v, bool is_open)
         return;
     }
     identify(v);
+    if (overflows_to_api(v)) (void) move_to_api(v);
     struct http_conn *evicted = http_conn_to_evict(v->admin);
 
     if (evicted != NULL) http_conn_close(evicted);
@@ -338,11 +352,11 @@ void http_conn_accept(struct admin *a, uv_stream_t *listener)
     begin(v, uv_accept(listener, &v->stream) == 0);
 }
 
-/* The next tick answers the request. */
 void http_conn_adopt(struct admin *a, const struct http_socket *socket)
 {
     struct http_conn *v = http_conn_new(a, socket->type);
 
     buf_put_bytes_raw(&v->in, socket->input);
     begin(v, http_socket_give(socket, &v->tls));
+    take(v, uv_now(a->loop));
 }

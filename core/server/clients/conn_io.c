@@ -270,7 +270,8 @@ static void relay(struct conn *c)
     if (c->closing) return;
     conn_count_output(c);
     if (had_messages && c->feed_waits) watches_schedule(c);
-    if (had_messages && !(list_empty(&c->confirmed) && list_empty(&c->queued))) conn_wake(c);
+    if (had_messages && !(list_empty(&c->confirmed) && list_empty(&c->queued)))
+        conn_wake(c);
     input_left(c, 0);
 }
 
@@ -365,7 +366,8 @@ static void stream_init(struct conn *c, uv_handle_type type)
 {
     uv_loop_t *loop = c->service->loop;
 
-    CHECK((type == UV_TCP ? uv_tcp_init(loop, &c->tcp) : uv_pipe_init(loop, &c->pipe, 0)) == 0);
+    CHECK((type == UV_TCP ? uv_tcp_init(loop, &c->tcp) : uv_pipe_init(loop, &c->pipe, 0)) ==
+          0);
     c->stream.data = c;
 }
 

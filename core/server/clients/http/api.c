@@ -128,7 +128,8 @@ static bool take(struct conn *c, struct bytes message)
     x->state = EXCHANGE_RUNNING;
     x->began_ms = exchange_now_ms(x);
     x->deadline_ms = x->began_ms + HTTP_RESPONSE_MS;
-    if (x->body.len > REQUEST_BYTES_MAX) problem_send(x, 413, ERR_TOO_LARGE, REQUEST_BYTES_TOLD);
+    if (x->body.len > REQUEST_BYTES_MAX)
+        problem_send(x, 413, ERR_TOO_LARGE, REQUEST_BYTES_TOLD);
     else routes_start(x, &r);
     buf_fini(&joined);
     msgpack_zone_clear(&((struct http_all *) c->all)->zone);

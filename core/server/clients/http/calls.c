@@ -17,7 +17,8 @@ static void reply_with_lease(struct exchange *x, const msgpack_object *lease)
     buf_put_text(&x->reply.body, "\"lease\":");
     json_put_string(&x->reply.body, rpc_bytes(rpc_member(lease, "handle")));
     buf_printf(&x->reply.body, ",\"token\":\"%" PRIu64 "\",\"ttl_ms\":%" PRIu64 "}\n",
-               rpc_uint(rpc_member(lease, "token"), 0), rpc_uint(rpc_member(lease, "ttl"), 0));
+               rpc_uint(rpc_member(lease, "token"), 0),
+               rpc_uint(rpc_member(lease, "ttl"), 0));
     exchange_reply(x, 200);
 }
 
@@ -27,7 +28,8 @@ static void on_value(struct exchange *x, msgpack_object *result)
 {
     buf_put_text(&x->reply.body, "{\"value\":");
     json_from_msgpack(&x->reply.body, rpc_member(result, "value"));
-    buf_printf(&x->reply.body, ",\"zxid\":\"%" PRIu64 "\"%s", rpc_uint(rpc_member(result, "zxid"), 0),
+    buf_printf(&x->reply.body, ",\"zxid\":\"%" PRIu64 "\"%s",
+               rpc_uint(rpc_member(result, "zxid"), 0),
                x->write.lease != NULL ? "," : "}\n");
     if (x->write.lease != NULL) reply_with_lease(x, x->write.lease);
     else exchange_reply(x, 200);
@@ -39,7 +41,8 @@ static bool put_function_and_arguments(struct exchange *x, struct buf *out)
     const char *why = "leases have their own routes, below /v1/leases/";
 
     pack_str(out, without_slash(x));
-    if (!bytes_begin_with(x->variable, BYTES_LIT("/" LEASE_RECIPE)) &&
+    if (!bytes_begin_with(x->variable, BYTES_LIT("/" LEASE_RECIPE ".")) &&
+        !bytes_begin_with(x->variable, BYTES_LIT("/" LEASE_RECIPE ":")) &&
         json_to_msgpack(x->body.len > 0 ? x->body : BYTES_LIT("{}"), out, &why))
         return true;
     problem_bad_request(x, why);

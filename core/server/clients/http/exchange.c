@@ -57,7 +57,8 @@ msgpack_object *exchange_unpack(struct exchange *x, struct bytes packed)
     msgpack_object *o = msgpack_zone_malloc(zone, sizeof *o);
 
     CHECK(o != NULL);
-    return msgpack_unpack((const char *) packed.ptr, packed.len, NULL, zone, o) > 0 ? o : NULL;
+    return msgpack_unpack((const char *) packed.ptr, packed.len, NULL, zone, o) > 0 ? o
+                                                                                    : NULL;
 }
 
 static void handle_response(struct exchange *x, uint64_t msgid, const msgpack_object *error,
@@ -81,8 +82,9 @@ static void handle_message(struct exchange *x, const msgpack_object_array *parts
     if (rpc_uint(&parts->ptr[0], 0) == RESPONSE) {
         handle_response(x, rpc_uint(&parts->ptr[1], 0), &parts->ptr[2], &parts->ptr[3]);
     } else if (x->on_notification != NULL) {
-        x->on_notification(x, &(struct rpc_message){ .method_name = rpc_bytes(&parts->ptr[1]),
-                                                     .params = &parts->ptr[2] });
+        x->on_notification(x,
+                           &(struct rpc_message){ .method_name = rpc_bytes(&parts->ptr[1]),
+                                                  .params = &parts->ptr[2] });
     }
 }
 
@@ -96,7 +98,8 @@ static void handle_messages(struct exchange *x)
     x->conn->relayed = (struct buf){ 0 };
     conn_note_work(x->conn, messages.len);
     for (size_t at = 0; at < messages.len && x->conn->parting_ms == 0;) {
-        if (msgpack_unpack((const char *) messages.ptr, messages.len, &at, zone, &message) > 0) {
+        if (msgpack_unpack((const char *) messages.ptr, messages.len, &at, zone, &message) >
+            0) {
             handle_message(x, &message.via.array);
         } else {
             at = messages.len;
@@ -166,7 +169,7 @@ void exchange_clear(struct exchange *x)
 {
     struct buf *const bufs[] = { &x->text,         &x->reply.body,   &x->write.arguments,
                                  &x->write.guards, &x->write.result, &x->write.digests,
-                                 &x->watch.paths, &x->listed_last };
+                                 &x->watch.paths,  &x->listed_last };
     const size_t kept = offsetof(struct exchange, state);
 
     for (size_t i = 0; i < sizeof bufs / sizeof bufs[0]; i++) buf_fini(bufs[i]);

@@ -48,17 +48,14 @@ static bool is_on_this_machine(const struct conn *c)
 }
 
 /* G2. The mode of a Unix socket may be all that protects a server without a client port. */
-static const char *why_unavailable(const struct conn *c)
+const char *guard_why_unavailable(const struct config *config, bool is_tcp, bool is_near)
 {
-    const struct config *config = c->service->config;
-
     if (config->http_api == HTTP_API_OFF) return "this server has http-api = off";
-    if (config->http_api == HTTP_API_ALL || config->access == ACCESS_CLOSED ||
-        c->stream.type != UV_TCP)
+    if (config->http_api == HTTP_API_ALL || config->access == ACCESS_CLOSED || !is_tcp)
         return NULL;
     if (!address_given(&config->client))
         return "this server takes clients only on a Unix socket: set http-api = all";
-    return is_on_this_machine(c)
+    return is_near
                ? NULL
                : "this server does not require authentication, so its HTTP API serves only "
                  "its own machine: set access = closed, or http-api = all";
@@ -110,10 +107,13 @@ static bool authenticate(struct exchange *x, const struct http_request *r)
 /* A request with a key may name any host, such as a load balancer: a web page has no valid key. */
 bool guard_admits(struct exchange *x, const struct http_request *r)
 {
-    const char *why = why_unavailable(x->conn);
+    const char *why =
+        guard_why_unavailable(x->conn->service->config, x->conn->stream.type == UV_TCP,
+                              is_on_this_machine(x->conn));
 
     if (why != NULL) return reject(x, 403, ERR_NOT_PERMITTED, why);
-    if (r->authorization.ptr == NULL && !http_is_own_host(x->conn->service->config, r->host))
+    if (r->authorization.ptr == NULL &&
+        !http_is_own_host(x->conn->service->config, r->host))
         return reject(x, 421, ERR_NOT_PERMITTED, HTTP_WRONG_HOST);
     if (is_cross_origin(r->fields))
         return reject(x, 403, ERR_NOT_PERMITTED, "web pages may not use this API");

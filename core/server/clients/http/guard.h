@@ -18,6 +18,8 @@ struct exchange;
 
 /* Accepts only IP addresses and configured names, which defeats DNS rebinding. */
 bool http_is_own_host(const struct config *c, struct bytes name);
+/* NULL if the API serves such a client. `is_near`: it is on this machine. */
+const char *guard_why_unavailable(const struct config *config, bool is_tcp, bool is_near);
 /* False: the exchange has failed, or the request must be offered again (authenticate.h). */
 bool guard_admits(struct exchange *x, const struct http_request *r);
 

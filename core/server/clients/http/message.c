@@ -258,7 +258,8 @@ int http_read_chunks(struct bytes body, size_t *at, struct buf *data)
         size_t end = *at;
         uint64_t size = 0;
 
-        for (; end < body.len && end < *at + DIGITS_MAX && hex_digit(body.ptr[end]) >= 0; end++)
+        for (; end < body.len && end < *at + DIGITS_MAX && hex_digit(body.ptr[end]) >= 0;
+             end++)
             size = 16 * size + (uint64_t) hex_digit(body.ptr[end]);
         if (body.len - end < 2) return 0;
         if (end == *at || memcmp(body.ptr + end, "\r\n", 2) != 0) return 400;

@@ -61,7 +61,7 @@ struct http_reply {
     const char *type;
     char headers[512]; /* extra header lines, each ending in \r\n */
     struct buf body;   /* the caller frees it */
-    bool is_stream;    /* the length is unknown: `headers` or the connection's end frame it */
+    bool is_stream; /* the length is unknown: `headers` or the connection's end frame it */
 };
 /* `last` closes the connection after the response, and `head` omits the body. */
 void http_answer(struct buf *out, const struct http_reply *reply, bool last, bool head);

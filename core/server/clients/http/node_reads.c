@@ -32,7 +32,8 @@ void route_put_read_options(const struct exchange *x, struct buf *out, uint32_t 
 
 static void add_cursor(struct exchange *x, const msgpack_object *result)
 {
-    exchange_add_header(x, "Tidelock-Cursor: %" PRIu64, rpc_uint(rpc_member(result, "zxid"), 0));
+    exchange_add_header(x, "Tidelock-Cursor: %" PRIu64,
+                        rpc_uint(rpc_member(result, "zxid"), 0));
 }
 
 /* --- one node --- */
@@ -44,7 +45,8 @@ static bool is_not_modified(const struct exchange *x, const msgpack_object *stat
 
     if (known.ptr == NULL) return false;
     format_etag(etag, stat);
-    return http_is_word(known, "*") || memmem(known.ptr, known.len, etag, strlen(etag)) != NULL;
+    return http_is_word(known, "*") ||
+           memmem(known.ptr, known.len, etag, strlen(etag)) != NULL;
 }
 
 static void on_node(struct exchange *x, msgpack_object *result)
@@ -64,7 +66,8 @@ static void on_node(struct exchange *x, msgpack_object *result)
 static bool on_node_error(struct exchange *x, int code, const msgpack_object *error)
 {
     (void) error;
-    if (code == ERR_NO_NODE) exchange_add_header(x, "Tidelock-Cursor: %" PRIu64, x->listed_zxid);
+    if (code == ERR_NO_NODE)
+        exchange_add_header(x, "Tidelock-Cursor: %" PRIu64, x->listed_zxid);
     return false;
 }
 
@@ -106,7 +109,8 @@ static void on_page(struct exchange *x, msgpack_object *result)
                    x->is_partial ? "\"partial\":true," : "", x->listed_zxid);
         exchange_reply(x, 200);
     } else if (rpc_uint(rpc_member(result, "snapshot"), 0) == 0) {
-        problem_send(x, 429, ERR_BUSY, "the server has no room for the snapshot of a listing");
+        problem_send(x, 429, ERR_BUSY,
+                     "the server has no room for the snapshot of a listing");
     } else if (exchange_stream(x)) {
         x->params[PARAM_CONSISTENCY] = (struct bytes){ 0 };
         x->deadline_ms = exchange_now_ms(x) + HTTP_RESPONSE_MS;
@@ -116,8 +120,10 @@ static void on_page(struct exchange *x, msgpack_object *result)
 
 static void request_page(struct exchange *x, uint64_t snapshot)
 {
-    const bool is_tree = exchange_has(x, PARAM_RECURSIVE), continues = x->listed_last.len > 0;
-    struct buf *out = exchange_request(x, is_tree ? METHOD_TREE : METHOD_CHILDREN, 2, on_page);
+    const bool is_tree = exchange_has(x, PARAM_RECURSIVE),
+               continues = x->listed_last.len > 0;
+    struct buf *out =
+        exchange_request(x, is_tree ? METHOD_TREE : METHOD_CHILDREN, 2, on_page);
 
     pack_str(out, x->variable);
     route_put_read_options(x, out, 1u + is_tree + continues);
@@ -141,7 +147,8 @@ void route_get_node(struct exchange *x)
 
     x->listed_zxid = driver_zxid(x->conn->service->driver);
     if (listings + exchange_has(x, PARAM_STAT) + exchange_has(x, PARAM_IF_NONE_MATCH) > 1) {
-        problem_bad_request(x, "use only one of `stat`, `children`, `recursive` and If-None-Match");
+        problem_bad_request(
+            x, "use only one of `stat`, `children`, `recursive` and If-None-Match");
     } else if (listings > 0) {
         request_page(x, 0);
     } else {
@@ -178,7 +185,8 @@ static void on_history(struct exchange *x, msgpack_object *result)
 
 void route_history(struct exchange *x)
 {
-    const bool continues = exchange_has(x, PARAM_CURSOR), limits = exchange_has(x, PARAM_LIMIT);
+    const bool continues = exchange_has(x, PARAM_CURSOR),
+               limits = exchange_has(x, PARAM_LIMIT);
     struct bytes cursor = x->params[PARAM_CURSOR];
     uint64_t before = 0, index = 0;
 

@@ -21,7 +21,8 @@ static void on_node_written(struct exchange *x, msgpack_object *result)
     const msgpack_object *stat =
         results->size == 0 ? NULL : rpc_member(&results->ptr[results->size - 1], "stat");
 
-    buf_printf(&x->reply.body, "{\"zxid\":\"%" PRIu64 "\"", rpc_uint(rpc_member(result, "zxid"), 0));
+    buf_printf(&x->reply.body, "{\"zxid\":\"%" PRIu64 "\"",
+               rpc_uint(rpc_member(result, "zxid"), 0));
     if (stat != NULL) {
         route_add_etag(x, stat);
         buf_put_text(&x->reply.body, ",\"stat\":");
@@ -34,7 +35,8 @@ static void on_node_written(struct exchange *x, msgpack_object *result)
 /* The guards of a lease have the index -1. */
 static bool on_condition_error(struct exchange *x, int code, const msgpack_object *error)
 {
-    if (code == ERR_GUARD_FAILED && rpc_int(rpc_member(rpc_member(error, "details"), "index"), -1) >= 0)
+    if (code == ERR_GUARD_FAILED &&
+        rpc_int(rpc_member(rpc_member(error, "details"), "index"), -1) >= 0)
         problem_send(x, 412, ERR_BAD_VERSION, "the node was deleted or created again");
     else if (code == ERR_BAD_VERSION || code == ERR_NO_NODE || code == ERR_NODE_EXISTS)
         problem_send_native(x, 412, error);
@@ -68,7 +70,8 @@ static bool begin_ops(struct exchange *x)
     uint64_t czxid = 0, version = 0;
 
     if (has_etag && !read_etag(etag, &czxid, &version)) {
-        problem_bad_request(x, "If-Match must be `*`, or one ETag of this node with its quotes");
+        problem_bad_request(
+            x, "If-Match must be `*`, or one ETag of this node with its quotes");
         return false;
     }
     if (etag.ptr != NULL || exchange_has(x, PARAM_IF_NONE_MATCH))
@@ -90,7 +93,8 @@ void route_put_node(struct exchange *x)
         return;
     }
     if (!begin_ops(x)) return;
-    struct buf *out = creates ? begin_op(x, "create", 2) : begin_op(x, replaces ? "set" : "put", 1);
+    struct buf *out =
+        creates ? begin_op(x, "create", 2) : begin_op(x, replaces ? "set" : "put", 1);
 
     pack_bin(out, x->body);
     if (creates) {
@@ -113,7 +117,8 @@ void route_delete_node(struct exchange *x)
 /* A repeated attempt whose lease has ended has fewer guards, and gets the others as results. */
 static void on_transacted(struct exchange *x, msgpack_object *result)
 {
-    msgpack_object_array *results = &((msgpack_object *) rpc_member(result, "results"))->via.array;
+    msgpack_object_array *results =
+        &((msgpack_object *) rpc_member(result, "results"))->via.array;
 
     if (results->size > x->write.ops_count) {
         results->ptr += results->size - x->write.ops_count;
@@ -146,10 +151,12 @@ static const char *put_op(struct buf *out, const msgpack_object_array *op)
         const msgpack_object *part = &op->ptr[i], *base64 = rpc_member(part, "base64");
 
         if (rpc_is_true(rpc_member(part, "ephemeral")))
-            return "a transaction cannot create an ephemeral node: call a recipe, which returns a lease";
+            return "a transaction cannot create an ephemeral node: call a recipe, which "
+                   "returns a lease";
         if (base64 != NULL && part->via.map.size == 1) {
             if (!put_base64(out, rpc_bytes(base64))) return "a value is not valid Base64";
-        } else if (ends_with_id && i + 1 == op->size && routes_read_number(rpc_bytes(part), &id)) {
+        } else if (ends_with_id && i + 1 == op->size &&
+                   routes_read_number(rpc_bytes(part), &id)) {
             pack_uint(out, id);
         } else {
             pack_object(out, part);
@@ -160,17 +167,20 @@ static const char *put_op(struct buf *out, const msgpack_object_array *op)
 
 static const char *put_ops(struct exchange *x, const msgpack_object *body)
 {
-    static const char *const form = "the body must be {\"ops\": [[\"set\", PATH, DATA], ...]}";
+    static const char *const form =
+        "the body must be {\"ops\": [[\"set\", PATH, DATA], ...]}";
     const msgpack_object *ops = rpc_member(body, "ops");
     const char *why = NULL;
 
-    if (ops == NULL || ops->type != MSGPACK_OBJECT_ARRAY || body->via.map.size != 1) return form;
+    if (ops == NULL || ops->type != MSGPACK_OBJECT_ARRAY || body->via.map.size != 1)
+        return form;
     x->write.ops_count = ops->via.array.size;
     pack_array(&x->write.arguments, ops->via.array.size);
     for (uint32_t i = 0; why == NULL && i < ops->via.array.size; i++) {
         const msgpack_object *op = &ops->via.array.ptr[i];
 
-        why = op->type == MSGPACK_OBJECT_ARRAY ? put_op(&x->write.arguments, &op->via.array) : form;
+        why = op->type == MSGPACK_OBJECT_ARRAY ? put_op(&x->write.arguments, &op->via.array)
+                                               : form;
     }
     return why;
 }

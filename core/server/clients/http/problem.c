@@ -47,7 +47,8 @@ void problem_begin(struct exchange *x, int status, int code, struct bytes why)
     if (is_event_stream(x)) buf_put_text(out, "event: error\ndata: ");
     buf_printf(out, "{\"status\":%d,\"title\":\"%s\",\"name\":\"%s\",\"detail\":", status,
                http_status_text(status), error_name(code));
-    json_put_string(out, why.len > 0 && utf8_is_text(why) ? why : bytes_str(error_text(code)));
+    json_put_string(out,
+                    why.len > 0 && utf8_is_text(why) ? why : bytes_str(error_text(code)));
 }
 
 /* Watches and an unread body end with the connection. A listing that has begun is left

@@ -53,7 +53,8 @@ const size_t HTTP_ROUTES_COUNT = sizeof HTTP_ROUTES / sizeof HTTP_ROUTES[0];
 
 /* --- the route --- */
 
-static bool matches(const struct http_route *route, struct bytes path, struct bytes *variable)
+static bool matches(const struct http_route *route, struct bytes path,
+                    struct bytes *variable)
 {
     struct bytes suffix = bytes_str(route->path);
     const struct bytes prefix = bytes_cut(&suffix, '{');
@@ -72,12 +73,14 @@ static const struct http_route *find_route(struct exchange *x, const struct http
     const struct bytes method = r->head ? BYTES_LIT("GET") : r->method;
     char allowed[64] = "";
 
-    for (const struct http_route *at = HTTP_ROUTES; at < HTTP_ROUTES + HTTP_ROUTES_COUNT; at++) {
+    for (const struct http_route *at = HTTP_ROUTES; at < HTTP_ROUTES + HTTP_ROUTES_COUNT;
+         at++) {
         const size_t len = strlen(allowed);
 
         if (!matches(at, r->path, variable)) continue;
         if (bytes_equal(method, bytes_str(at->method))) return at;
-        snprintf(allowed + len, sizeof allowed - len, "%s%s", len > 0 ? ", " : "", at->method);
+        snprintf(allowed + len, sizeof allowed - len, "%s%s", len > 0 ? ", " : "",
+                 at->method);
     }
     if (allowed[0] != '\0') exchange_add_header(x, "Allow: %s", allowed);
     problem_send(x, allowed[0] != '\0' ? 405 : 404, ERR_UNKNOWN_METHOD,
@@ -104,7 +107,9 @@ static bool read_duration(struct bytes text, uint64_t *ms)
     static const struct {
         const char *name;
         uint32_t ms;
-    } units[] = { { "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 }, { "d", 86400000 } };
+    } units[] = {
+        { "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 }, { "d", 86400000 }
+    };
 
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         const size_t len = strlen(units[i].name);
@@ -123,7 +128,8 @@ static const char *store(struct exchange *x, enum http_param_id id, struct bytes
     switch (HTTP_PARAM_TABLE[id].type) {
     case HTTP_FLAG:
         if (http_is_word(value, "false")) x->params[id] = (struct bytes){ 0 };
-        else if (value.len > 0 && !http_is_word(value, "true")) return "must be true or false";
+        else if (value.len > 0 && !http_is_word(value, "true"))
+            return "must be true or false";
         return NULL;
     case HTTP_NUMBER:
         return routes_read_number(value, &x->numbers[id]) ? NULL : "must be a whole number";
@@ -208,8 +214,10 @@ static bool take_params(struct exchange *x, const struct http_request *r)
     }
     while (http_field_next(&fields, &name, &value)) {
         if (http_is_word(name, "accept") && x->route->start == route_watch)
-            x->watch.wants_stream = memmem(value.ptr, value.len, "text/event-stream", 17) != NULL;
-        if (must_apply(name) && !take_param(x, name, copy(x, value), true, &seen)) return false;
+            x->watch.wants_stream =
+                memmem(value.ptr, value.len, "text/event-stream", 17) != NULL;
+        if (must_apply(name) && !take_param(x, name, copy(x, value), true, &seen))
+            return false;
     }
     return true;
 }

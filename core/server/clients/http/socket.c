@@ -12,6 +12,7 @@ bool http_socket_take(struct http_socket *s, struct tls_accept *from, struct byt
         return false;
     *s = (struct http_socket){ .type = stream->type,
                                .fd = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1),
+                               .state = from->state,
                                .tls_conn = from->tls_conn,
                                .input = input };
     if (s->fd < 0) return false;
@@ -27,7 +28,7 @@ bool http_socket_give(const struct http_socket *s, struct tls_accept *to)
 
     if (code != 0) close(s->fd);
     to->tls_conn = s->tls_conn;
-    to->state = s->tls_conn == NULL ? TLS_ACCEPT_PLAIN : TLS_ACCEPT_OPEN;
+    to->state = s->state;
     if (s->tls_conn != NULL) {
         out_hold(to->out);
         out_encrypt(to->out, s->tls_conn);

@@ -10,8 +10,9 @@
 struct http_socket {
     uv_handle_type type;
     int fd;
-    struct tls_conn *tls_conn; /* NULL: plaintext */
-    struct bytes input;        /* received and not yet handled; borrowed */
+    enum tls_accept_state state; /* any but TLS_ACCEPT_HANDSHAKING */
+    struct tls_conn *tls_conn;
+    struct bytes input; /* received and not yet handled; borrowed */
 };
 
 /* The caller then closes its connection. False: output is pending, or no descriptor is free. */

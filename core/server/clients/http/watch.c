@@ -10,7 +10,8 @@
 enum {
     PATHS_MAX = 64,
     MISSED_BYTES_AIM = 256 << 10, /* of missed events in one response or message */
-    STREAM_QUIET_MS = 15000,        /* keeps proxies from closing a stream, and its cursor recent */
+    STREAM_QUIET_MS =
+        15000, /* keeps proxies from closing a stream, and its cursor recent */
 };
 
 static void advance(struct exchange *x, uint64_t zxid)
@@ -54,7 +55,9 @@ static void end_poll(struct exchange *x)
     x->on_notification = NULL;
     allow_response_time(x);
     for (uint32_t id = 1; id <= x->watch.count; id++) {
-        pack_uint(exchange_request(x, METHOD_UNWATCH, 1, id == x->watch.count ? reply : NULL), id);
+        pack_uint(
+            exchange_request(x, METHOD_UNWATCH, 1, id == x->watch.count ? reply : NULL),
+            id);
         exchange_send(x);
     }
 }
@@ -108,7 +111,8 @@ static void on_events(struct exchange *x, uint64_t zxid, const msgpack_object_ar
     for (uint32_t i = 0; i < events->size; i++)
         put_event(&x->reply.body, zxid, &events->ptr[i].via.array);
     advance(x, zxid);
-    if (x->watch.is_set || (x->watch.wants_stream && x->reply.body.len >= MISSED_BYTES_AIM)) {
+    if (x->watch.is_set ||
+        (x->watch.wants_stream && x->reply.body.len >= MISSED_BYTES_AIM)) {
         deliver(x);
     } else if (x->reply.body.len >= MISSED_BYTES_AIM) {
         x->closes = true; /* ends the replay */
@@ -181,7 +185,8 @@ void route_watch(struct exchange *x)
         x->params[exchange_has(x, PARAM_LAST_EVENT) ? PARAM_LAST_EVENT : PARAM_CURSOR];
     uint32_t count = 0;
 
-    for (struct reader r = reader_of(buf_bytes(&x->watch.paths)); reader_left(&r) > 0; count++)
+    for (struct reader r = reader_of(buf_bytes(&x->watch.paths)); reader_left(&r) > 0;
+         count++)
         (void) read_bytes(&r, SIZE_MAX);
     if (count == 0 || count > PATHS_MAX)
         problem_bad_request(x, "give the parameter `path` 1 to 64 times");

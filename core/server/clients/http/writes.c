@@ -97,10 +97,17 @@ static bool session_owns_nodes(const struct exchange *x)
     return owns;
 }
 
+/* A leader of 0.5.0 does not know `_lease`. */
+static bool on_old_leader(struct exchange *x, int code, const msgpack_object *error)
+{
+    if (code == ERR_NO_RECIPE) problem_send_native(x, 503, error);
+    return code == ERR_NO_RECIPE;
+}
+
 static void keep(struct exchange *x)
 {
-    struct buf *out =
-        exchange_request(x, METHOD_CALL, 3, x->write.is_repeated ? on_kept_earlier : on_lease);
+    struct buf *out = exchange_request(x, METHOD_CALL, 3,
+                                       x->write.is_repeated ? on_kept_earlier : on_lease);
 
     pack_cstr(out, "_lease.keep");
     pack_map(out, 1);
@@ -108,6 +115,7 @@ static void keep(struct exchange *x)
     pack_uint(out, ttl_ms_of(x));
     pack_map(out, 2);
     put_seq(x, out, seq_of_write(x) + 1);
+    x->on_error = on_old_leader;
     exchange_send(x);
 }
 
@@ -148,7 +156,8 @@ static bool lacks_session(int code, const msgpack_object *error)
 static bool on_write_error(struct exchange *x, int code, const msgpack_object *error)
 {
     end_poll(x);
-    if (x->write.method == METHOD_CALL && x->write.session == 0 && lacks_session(code, error)) {
+    if (x->write.method == METHOD_CALL && x->write.session == 0 &&
+        lacks_session(code, error)) {
         open_session(x);
         return true;
     }
@@ -159,13 +168,15 @@ static bool on_write_error(struct exchange *x, int code, const msgpack_object *e
 static void reply_pending(struct exchange *x)
 {
     x->closes = true;
-    problem_send(x, 409, ERR_PENDING,
-                 "the request is still in progress: repeat it with the same Idempotency-Key");
+    problem_send(
+        x, 409, ERR_PENDING,
+        "the request is still in progress: repeat it with the same Idempotency-Key");
 }
 
 static void begin_poll(struct exchange *x)
 {
-    const uint64_t end_ms = exchange_now_ms(x) + exchange_number(x, PARAM_POLL, HTTP_POLL_MS_MAX);
+    const uint64_t end_ms =
+        exchange_now_ms(x) + exchange_number(x, PARAM_POLL, HTTP_POLL_MS_MAX);
 
     if (end_ms < x->deadline_ms) x->deadline_ms = end_ms;
     x->on_deadline = reply_pending;
@@ -231,8 +242,8 @@ static void on_claimed(struct exchange *x, msgpack_object *result)
 static bool on_claim_error(struct exchange *x, int code, const msgpack_object *error)
 {
     if (rpc_member(rpc_member(error, "details"), "zxid") != NULL) close_unused_session(x);
-    if (code == ERR_NO_RECIPE) problem_send_native(x, 503, error); /* a leader of 0.5.0 */
-    else problem_send_native(x, code == ERR_REFUSED ? 422 : problem_status(code), error);
+    if (code != ERR_REFUSED) return on_old_leader(x, code, error);
+    problem_send_native(x, 422, error);
     return true;
 }
 
@@ -333,7 +344,8 @@ static void find_lease(struct exchange *x, msgpack_object *synced)
 
     if (!read_handle(x->params[PARAM_LEASE], &h)) {
         problem_bad_request(x, "Tidelock-Lease must be the field `lease` of a response");
-    } else if (!session_read(view_of(x), h.session, &s) || !put_lease_guards(x, h.session)) {
+    } else if (!session_read(view_of(x), h.session, &s) ||
+               !put_lease_guards(x, h.session)) {
         if (synced == NULL) {
             exchange_sync(x, find_lease);
             return;
@@ -357,7 +369,8 @@ static void put_digest(struct buf *out, struct bytes text)
     uint8_t digest[TLS_DIGEST_BYTES];
 
     tls_digest(text, digest);
-    for (size_t i = 0; i < REQUEST_DIGEST_DIGITS / 2; i++) buf_printf(out, "%02x", digest[i]);
+    for (size_t i = 0; i < REQUEST_DIGEST_DIGITS / 2; i++)
+        buf_printf(out, "%02x", digest[i]);
 }
 
 bool write_take_key(struct exchange *x)
@@ -390,7 +403,8 @@ static const char *why_invalid(const struct exchange *x)
     if (ttl_ms_of(x) < LEASE_TTL_MIN_MS || ttl_ms_of(x) > LEASE_TTL_MAX_MS)
         return "`ttl` must be from 1s to 30d";
     if (x->write.wait_ms > WAIT_MS_MAX) return "`wait` must be at most 1d";
-    if (poll_ms < 1000 || poll_ms > HTTP_POLL_MS_MAX) return "`poll` must be from 1s to 50s";
+    if (poll_ms < 1000 || poll_ms > HTTP_POLL_MS_MAX)
+        return "`poll` must be from 1s to 50s";
     if (!exchange_has(x, PARAM_KEY) &&
         (x->write.wait_ms > HTTP_POLL_MS_MAX || exchange_has(x, PARAM_POLL)))
         return "`poll`, or a `wait` of more than 50s, needs an Idempotency-Key: repeat the "
