@@ -28,6 +28,7 @@ OWN_SETTINGS = {
     "../porcupine/*": RELAYED,
     "faults/porcupine.sh": RELAYED,
     "security/*": "it tests the security settings",
+    "http/*": "http/users.py covers the HTTP API of secured servers",
     "upgrade/*": "it starts released servers and old data itself",
     "docs/*": "it runs the manual's commands as printed",
     "api/protocol_basics.py": "it uses third-party RPC clients that have no TLS",

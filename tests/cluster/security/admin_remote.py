@@ -95,6 +95,16 @@ def by_default_another_machine_gets_only_probes_and_metrics():
 
 
 @rule
+def another_machine_gets_the_api_of_a_closed_server_but_not_of_an_open_one():
+    same(get(LOCAL, "/v1/nodes/", local_key)[0], 200)
+    Server("--id", "1", "--data", os.path.abspath("open"), "--client", "127.0.0.1:7600", "--peer",
+           "127.0.0.1:7601", "--admin", SERVER + ":7602", "--access", "open", "--admin-ui", "all")
+    wait_reads("127.0.0.1:7600")
+    status, text = get(7602, "/v1/nodes/", https=False)
+    assert status == 403 and "http-api = all" in text, (status, text)
+
+
+@rule
 def another_machine_signs_in_only_over_https():
     status, text = get(ALL, "/api/cluster", key, https=False)
     assert status == 403 and "https://" in text, (status, text)

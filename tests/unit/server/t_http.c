@@ -134,6 +134,10 @@ static void what_is_not_understood_is_refused_with_a_reason(void)
         { "POST /livez HTTP/1.1\r\nHost: a\r\n\r\n", 405 },
         { "GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nabc", 413 },
         { "GET / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n", 413 },
+        { "PUT /v1/a HTTP/1.0\r\nContent-Length: 1\r\nContent-Length: 1\r\n\r\n", 400 },
+        { "PUT /v1/a HTTP/1.0\r\nContent-Length: +1\r\n\r\n", 400 },
+        { "PUT /v1/a HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400 },
+        { "PUT /v1/a HTTP/1.0\r\nA: b\rContent-Length: 1\r\n\r\n", 400 },
         { "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 505 },
     };
 
@@ -181,6 +185,58 @@ static void any_bytes_are_read_within_their_bounds(void)
     OK(true);
 }
 
+/* Reads an exact copy, so that a sanitizer sees its end. Returns the status of the whole request. */
+static int read_request(struct bytes text, size_t *at, struct buf *data)
+{
+    uint8_t *copy = memcpy(mem_alloc(text.len + 1), text.ptr, text.len);
+    int status = http_read(bytes_of(copy, text.len), &r, &len, &why);
+    struct bytes name, value;
+
+    while (status == 200 && http_field_next(&r.fields, &name, &value)) {
+        if (memchr(value.ptr, '\r', value.len) != NULL) status = -1;
+    }
+    if (status == 200 && r.is_chunked)
+        status = http_read_chunks(bytes_of(copy + len, text.len - len), at, data);
+    free(copy);
+    return status;
+}
+
+static void a_damaged_request_reads_the_same_in_pieces(void)
+{
+    static const char request[] = "PUT /v1/nodes/a%20?b HTTP/1.1\r\nHost: a\r\n"
+                                  "Transfer-Encoding: chunked\r\n\r\n"
+                                  "2\r\nab\r\nA\r\n0123456789\r\n0\r\n\r\n";
+    static const char alphabet[] = "\r\n 0fF:;%\377";
+    struct buf whole = { 0 }, pieces = { 0 };
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(1));
+    for (int round = 0; round < 5000; round++) {
+        uint8_t text[sizeof request - 1];
+        size_t at = 0, pieces_at = 0;
+        int got = 0;
+
+        memcpy(text, request, sizeof text);
+        for (int n = round % 4; n > 0; n--)
+            text[rng_below(&rng, sizeof text)] =
+                (uint8_t) alphabet[rng_below(&rng, sizeof alphabet)];
+        buf_clear(&whole);
+        buf_clear(&pieces);
+        const int want = read_request(bytes_of(text, sizeof text), &at, &whole);
+
+        for (size_t end = 0; got == 0 && end < sizeof text;) {
+            end += 1 + rng_below(&rng, sizeof text - end);
+            got = read_request(bytes_of(text, end), &pieces_at, &pieces);
+        }
+        if (round == 0) is(buf_bytes(&whole), "ab0123456789");
+        if (got != want || want == -1 || at != pieces_at ||
+            !bytes_equal(buf_bytes(&whole), buf_bytes(&pieces)))
+            IS(round, -1);
+    }
+    buf_fini(&whole);
+    buf_fini(&pieces);
+}
+
 int main(void)
 {
     TEST(a_request_is_read_to_its_empty_line);
@@ -192,5 +248,6 @@ int main(void)
     TEST(what_is_not_understood_is_refused_with_a_reason);
     TEST(a_head_without_end_is_refused);
     TEST(any_bytes_are_read_within_their_bounds);
+    TEST(a_damaged_request_reads_the_same_in_pieces);
     return tap_done();
 }
