@@ -13,6 +13,7 @@ int command_revert(const struct options *o);
 int command_forget(const struct options *o);
 int command_set(const struct options *o);
 int command_delete(const struct options *o);
+int command_put(const struct options *o);
 int command_touch(const struct options *o);
 int command_copy(const struct options *o);
 int command_quota(const struct options *o);

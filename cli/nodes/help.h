@@ -74,8 +74,8 @@
     "Each OP is one quoted argument, in one of these forms:\n"                              \
     "  check PATH [--version N]   requires that the node exists (with version N)\n"         \
     "  absent PATH                requires that the node does not exist\n"                  \
-    "  COMMAND ...                create, set, delete, touch, copy, get or stat, with\n"    \
-    "                             that command's usual arguments and flags\n"               \
+    "  COMMAND ...                create, set, put, delete, touch, copy, get or stat,\n"    \
+    "                             with that command's usual arguments and flags\n"          \
     "\n"                                                                                    \
     "If any operation fails, none is applied. If `check` or `absent` fails, the exit\n"     \
     "status is 5. On success, prints the created paths and the data that was read.\n"       \

@@ -1,4 +1,4 @@
-/* nodes.c -- the commands on one node: create, get, set, delete, touch, stat.
+/* nodes.c -- the commands on one node: create, get, set, put, delete, touch, stat.
  *
  * Plain output is what a script wants to read: get prints the raw data, create the path that
  * it made, set, delete and touch nothing. JSON output holds all that the
@@ -68,6 +68,7 @@ static void print_write(void *ctx, const msgpack_object *result)
     buf_put_u8(p->text, '{');
     put_key(p->text, "path");
     json_put_string(p->text, path != NULL ? rpc_bytes(path) : bytes_str(p->o->words[0]));
+    put_member(p->text, result, "created");
     put_member(p->text, result, "stat");
     put_member(p->text, result, "zxid");
     buf_put_bytes_raw(p->text, BYTES_LIT("}\n"));
@@ -133,11 +134,11 @@ int command_create(const struct options *o)
     return status;
 }
 
-int command_set(const struct options *o)
+static int write_data(const struct options *o, enum method method)
 {
     struct ask a;
 
-    ask_begin(&a, o, METHOD_SET, true);
+    ask_begin(&a, o, method, true);
     if (!pack_data(&a)) {
         ask_fini(&a);
         return report_usage(o->command,
@@ -145,7 +146,18 @@ int command_set(const struct options *o)
                             "standard input, or --file FILE");
     }
     ask_number(&a, FLAG_VERSION, "version");
+    ask_number(&a, FLAG_TTL, "ttl_ms");
     return ask_finish(&a, print_write);
+}
+
+int command_set(const struct options *o)
+{
+    return write_data(o, METHOD_SET);
+}
+
+int command_put(const struct options *o)
+{
+    return write_data(o, METHOD_PUT);
 }
 
 int command_delete(const struct options *o)

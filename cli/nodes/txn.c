@@ -23,7 +23,7 @@ static const struct command conditions[] = {
 };
 enum { CONDITIONS = sizeof conditions / sizeof conditions[0] };
 
-static const char *const names[] = { "check", "absent", "create", "set",  "delete",
+static const char *const names[] = { "check", "absent", "create", "set", "put",  "delete",
                                      "touch", "copy",   "get",    "stat", NULL };
 
 struct txn_ops {
@@ -95,7 +95,8 @@ static int pack_data(struct txn_ops *t, const struct options *o, bool needed)
 
 static int pack_op(struct txn_ops *t, const char *name, const struct options *o)
 {
-    const bool create = strcmp(name, "create") == 0, set = strcmp(name, "set") == 0;
+    const bool put = strcmp(name, "put") == 0;
+    const bool create = put || strcmp(name, "create") == 0, set = strcmp(name, "set") == 0;
     const bool versioned = set || strcmp(name, "delete") == 0 || strcmp(name, "check") == 0;
     const bool subtree = options_given(o, FLAG_RECURSIVE);
     int status = 0;
@@ -116,7 +117,7 @@ static int pack_op(struct txn_ops *t, const char *name, const struct options *o)
     pack_cstr(&t->ops, subtree ? "delete_tree" : name);
     pack_cstr(&t->ops, o->words[0]);
     if (create || set) {
-        status = pack_data(t, o, set);
+        status = pack_data(t, o, set || put);
     } else if (o->words_count == 2) {
         pack_cstr(&t->ops, o->words[1]); /* the destination of `copy` */
     }
@@ -150,7 +151,7 @@ static int unknown(const struct txn_ops *t, const char *name)
     for (const char *const *n = names; *n != NULL; n++) suggest_try(&near, *n);
     return report_usage(t->o->command,
                         "operation %u: unknown operation '%s'%s%s%s; valid operations are "
-                        "check, absent, create, set, delete, touch, copy, get and stat",
+                        "check, absent, create, set, put, delete, touch, copy, get and stat",
                         t->count + 1, name, near.word == NULL ? "" : " (did you mean ",
                         near.word == NULL ? "" : near.word, near.word == NULL ? "" : "?)");
 }

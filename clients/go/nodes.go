@@ -29,6 +29,15 @@ func (c *Client) Set(ctx context.Context, path string, data any, with ...Option)
 	return r.fields.stat[statVersion], nil
 }
 
+// Put creates a node with its parents, or replaces its data, and returns the new version. With
+// [TTL], an existing node must have that TTL.
+func (c *Client) Put(ctx context.Context, path string, data any, with ...Option) (int64, error) {
+	result, err := c.Write(ctx, "put", []any{path, data}, with...)
+	stat, _ := result["stat"].(Map)
+	version, _ := stat["version"].(int64)
+	return version, err
+}
+
 // Delete deletes a node that has no children.
 func (c *Client) Delete(ctx context.Context, path string, with ...Option) error {
 	_, err := c.Write(ctx, "delete", []any{path}, with...)

@@ -12,7 +12,7 @@ type completePath string
 
 // pathCounts has the number of leading paths of each protocol method and each operation of multi.
 var pathCounts = map[string]int{
-	"create": 1, "set": 1, "delete": 1, "touch": 1, "delete_tree": 1, "copy": 2, "get": 1, "stat": 1,
+	"create": 1, "set": 1, "put": 1, "delete": 1, "touch": 1, "delete_tree": 1, "copy": 2, "get": 1, "stat": 1,
 	"children": 1, "tree": 1, "check": 1, "absent": 1, "guard": 1, "sequence": 1, "acl": 1, "restore": 1,
 	"watch": 1, "mirror.enable": 1, "mirror.disable": 1, "quota.set": 1,
 	"history": 1, "history.get": 1, "history.erase": 1,

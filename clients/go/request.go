@@ -181,7 +181,7 @@ func (r *request) encodeOptions(e *encoder, options Map) error {
 // writeMethods has the number of arguments of each method that takes a sequence number. The server
 // cannot find the number in any other request, so all later writes would wait for it forever.
 var writeMethods = map[string]int{
-	"create": 2, "set": 2, "delete": 1, "touch": 1, "delete_tree": 1, "copy": 2, "multi": 1,
+	"create": 2, "set": 2, "put": 2, "delete": 1, "touch": 1, "delete_tree": 1, "copy": 2, "multi": 1,
 	"call": 2, "quota.set": 1, "user.add": 1, "user.remove": 1, "user.allow": 2, "user.deny": 2,
 }
 

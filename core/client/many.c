@@ -23,7 +23,7 @@ static struct buf *op_begin(struct client_call *call, uint32_t parts, const char
 static void pack_create(struct client_call *call, const tl_op *op)
 {
     const tl_creation how = { op->flags, op->ttl_ms, op->linger_ms };
-    struct buf *b = op_begin(call, 4, "create", op->path);
+    struct buf *b = op_begin(call, 4, op->kind == TL_OP_PUT ? "put" : "create", op->path);
 
     if (creation_flags_unknown(op->flags) != 0) {
         call_fail(call, ERR_BAD_OPTION, "an operation in the transaction has an unknown flag");
@@ -40,6 +40,7 @@ static void pack_op(struct client_call *call, const tl_op *op)
 
     switch (op->kind) {
     case TL_OP_CREATE:
+    case TL_OP_PUT:
         pack_create(call, op);
         return;
     case TL_OP_SET:

@@ -108,6 +108,35 @@ uint64_t tl_set_async(tl_client *c, const char *path, const void *data, size_t l
     return call_ask(&call, done, ctx);
 }
 
+static void build_put(struct client_call *call, tl_client *c, const char *path, struct bytes data,
+                      uint64_t ttl_ms)
+{
+    call_begin(call, c, METHOD_PUT);
+    call_path(call, path);
+    pack_bin(call_arg(call), data);
+    if (ttl_ms != 0) pack_uint(call_option(call, "ttl_ms"), ttl_ms);
+}
+
+int tl_put(tl_client *c, const char *path, const void *data, size_t len, uint64_t ttl_ms,
+           const tl_guard *guard, tl_stat *stat)
+{
+    struct client_call call;
+
+    build_put(&call, c, path, data_of(data, len), ttl_ms);
+    call_guard(&call, guard);
+    return call_wait(&call, &(struct call_out){ .stat = stat });
+}
+
+uint64_t tl_put_async(tl_client *c, const char *path, const void *data, size_t len,
+                      uint64_t ttl_ms, const tl_guard *guard, tl_done_fn done, void *ctx)
+{
+    struct client_call call;
+
+    build_put(&call, c, path, data_of(data, len), ttl_ms);
+    call_guard(&call, guard);
+    return call_ask(&call, done, ctx);
+}
+
 /* A request of a path and no other argument. */
 static void build_of_path(struct client_call *call, tl_client *c, enum method method,
                           const char *path)

@@ -415,6 +415,10 @@ int tl_create_as(tl_client *c, const char *path, const void *data, size_t len,
 int tl_touch(tl_client *c, const char *path, const tl_guard *guard, tl_stat *stat);
 int tl_set(tl_client *c, const char *path, const void *data, size_t len, int64_t version,
            const tl_guard *guard, tl_stat *stat); /* version -1 = any */
+/* Creates the node with its parents, or replaces its data. ttl_ms is 0, or the node's TTL:
+ * TL_NODE_EXISTS if it exists with another lifetime. */
+int tl_put(tl_client *c, const char *path, const void *data, size_t len, uint64_t ttl_ms,
+           const tl_guard *guard, tl_stat *stat);
 int tl_delete(tl_client *c, const char *path, int64_t version, const tl_guard *guard);
 
 /* Linearizable, unless options.reads say otherwise. `data` is NULL for null data; it ends
@@ -481,6 +485,7 @@ typedef enum tl_op_kind {
     TL_OP_TOUCH,
     TL_OP_DELETE_TREE,
     TL_OP_COPY,
+    TL_OP_PUT, /* takes `data` and `ttl_ms` */
 } tl_op_kind;
 
 typedef struct tl_op {
@@ -494,6 +499,7 @@ typedef struct tl_op {
     TL_OP_KIND(TL_OP_CHECK) TL_OP_KIND(TL_OP_ABSENT) TL_OP_KIND(TL_OP_GUARD)
     TL_OP_KIND(TL_OP_ALIVE) TL_OP_KIND(TL_OP_GET) TL_OP_KIND(TL_OP_STAT)
     TL_OP_KIND(TL_OP_TOUCH) TL_OP_KIND(TL_OP_DELETE_TREE) TL_OP_KIND(TL_OP_COPY)
+    TL_OP_KIND(TL_OP_PUT)
 #undef TL_OP_KIND
 #endif
     tl_op_kind kind;
@@ -819,6 +825,8 @@ uint64_t tl_create_async(tl_client *c, const char *path, const void *data, size_
                          unsigned flags, const tl_guard *guard, tl_done_fn done, void *ctx);
 uint64_t tl_set_async(tl_client *c, const char *path, const void *data, size_t len,
                       int64_t version, const tl_guard *guard, tl_done_fn done, void *ctx);
+uint64_t tl_put_async(tl_client *c, const char *path, const void *data, size_t len,
+                      uint64_t ttl_ms, const tl_guard *guard, tl_done_fn done, void *ctx);
 uint64_t tl_delete_async(tl_client *c, const char *path, int64_t version,
                          const tl_guard *guard, tl_done_fn done, void *ctx);
 uint64_t tl_create_as_async(tl_client *c, const char *path, const void *data, size_t len,

@@ -230,6 +230,19 @@ static int loop_set(lua_State *L)
           tl_set_async(tl, path, data.ptr, data.len, version, guarded, on_done, a));
 }
 
+static int loop_put(lua_State *L)
+{
+    static const char *const names[] = { "ttl_ms", "guard", "scope", NULL };
+    const char *path = argument_text(L, 2, "path");
+    const struct bytes data = argument_data(L, 3, "data");
+    tl_guard guard;
+
+    options_check(L, 4, names);
+    const uint64_t ttl_ms = create_options(L, 4).ttl_ms;
+    const tl_guard *guarded = option_guard(L, 4, &guard);
+    START(STAT, 4, tl_put_async(tl, path, data.ptr, data.len, ttl_ms, guarded, on_done, a));
+}
+
 static int loop_create(lua_State *L)
 {
     static const char *const names[] = { "ephemeral", "sequential", "parents",
@@ -450,6 +463,7 @@ void loop_setup(lua_State *L, int native)
         { "get", loop_get },
         { "stat", loop_stat },
         { "set", loop_set },
+        { "put", loop_put },
         { "create", loop_create },
         { "delete", loop_delete },
         { "children", loop_children },

@@ -21,6 +21,7 @@ static const struct kind KINDS[] = {
       "data",
       { "ephemeral", "sequential", "parents", "container", "ttl_ms", "linger_ms" } },
     { "set", TL_OP_SET, "data", { "version" } },
+    { "put", TL_OP_PUT, "data", { "ttl_ms" } },
     { "delete", TL_OP_DELETE, NULL, { "version" } },
     { "check", TL_OP_CHECK, NULL, { "version" } },
     { "absent", TL_OP_ABSENT, NULL, { NULL } },
@@ -73,7 +74,7 @@ static const struct kind *kind_of(lua_State *L, int op, lua_Integer number)
         return &KINDS[i];
     }
     refuse(L, number,
-           "must begin with the name of an operation: create, set, delete, check, absent, "
+           "must begin with the name of an operation: create, set, put, delete, check, absent, "
            "guard, alive, get, stat, touch, delete_tree or copy");
 }
 
@@ -161,7 +162,7 @@ static void read_op(lua_State *L, int op, lua_Integer number, tl_op *out)
     }
     check_members(L, op, number, kind, last);
     out->version = option_integer(L, op, "version", -1, INT32_MAX);
-    if (kind->kind != TL_OP_CREATE) return;
+    if (kind->kind != TL_OP_CREATE && kind->kind != TL_OP_PUT) return;
     const tl_creation how = create_options(L, op);
 
     out->flags = how.flags;

@@ -84,6 +84,26 @@ static int client_set(lua_State *L)
     return 1;
 }
 
+static int client_put(lua_State *L)
+{
+    static const char *const names[] = { "ttl_ms", "guard", "scope", NULL };
+    const char *path = argument_text(L, 2, "path");
+    const struct bytes data = argument_data(L, 3, "data");
+    tl_guard guard;
+    tl_stat stat;
+
+    options_check(L, 4, names);
+    const uint64_t ttl_ms = create_options(L, 4).ttl_ms;
+    const tl_guard *guarded = option_guard(L, 4, &guard);
+    tl_client *tl = ask_begin(L, 4);
+    const int code = ask_end(
+        L, tl == NULL ? TL_CLOSED : tl_put(tl, path, data.ptr, data.len, ttl_ms, guarded, &stat));
+
+    if (code != 0) return fail(L, code);
+    push_stat(L, &stat);
+    return 1;
+}
+
 unsigned create_flags(lua_State *L, int arg)
 {
     return (option_flag(L, arg, "ephemeral") ? TL_EPHEMERAL : 0u) |
@@ -334,6 +354,7 @@ const luaL_Reg NODE_METHODS[] = {
     { "get", client_get },       { "set", client_set },
     { "create", client_create }, { "delete", client_delete },
     { "stat", client_stat },     { "children", client_children },
+    { "put", client_put },
     { "touch", client_touch },   { "delete_tree", client_delete_tree },
     { "copy", client_copy },     { "tree", client_tree },
     { "multi", client_multi },   { "put_recipes", client_put_recipes },

@@ -89,6 +89,14 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean", guard = 
 -- @param options.guard       as in set
 -- @return the path, stat, or nil, err
 
+--- Create a node with its parents, or replace its data.
+-- @function client:put
+-- @param path
+-- @param data            a string, or tidelock.null
+-- @param options.ttl_ms  as in create; an existing node must have this TTL
+-- @param options.guard   as in set
+-- @return stat, or nil, err
+
 --- Delete a node without children.
 -- @function client:delete
 -- @param path

@@ -7,7 +7,7 @@ local guards <const> = shared.guards
 local CHECKED <const> = { quota = true, put_recipes = true } -- they write, but have no option `guard`
 -- The position of the options in each other method that writes.
 local OPTIONS_AT <const> = {
-  client = { set = 3, create = 3, call = 3, copy = 3, delete = 2, touch = 2, delete_tree = 2, multi = 2 },
+  client = { set = 3, put = 3, create = 3, call = 3, copy = 3, delete = 2, touch = 2, delete_tree = 2, multi = 2 },
   counter = { add = 2, set = 2 },
   queue = { add = 2, requeue = 2, remove = 2 },
   config = { put = 2, rollback = 2 },

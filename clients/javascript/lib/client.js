@@ -114,6 +114,7 @@ class Client extends EventEmitter {
   children (path, options) { return listChildren(this[getCore](), path, options) }
   async create (path, data, options) { return (await withPrefix(write, this[getCore](), 'create', [path, data], options)).path }
   async set (path, data, options) { return (await withPrefix(write, this[getCore](), 'set', [path, data], options)).stat.version }
+  async put (path, data, options) { return (await withPrefix(write, this[getCore](), 'put', [path, data], options)).stat.version }
   async delete (path, options) { await withPrefix(write, this[getCore](), 'delete', [path], options) }
   mirror (path, options) { return new Mirror(this, path, options) }
   watch (path, options) { return new Watch(this[getCore](), path, options) }

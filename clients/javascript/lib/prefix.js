@@ -7,7 +7,7 @@ const PATH_BYTES_MAX = 1024
 /** How many leading arguments of a method, or of an operation of `multi`, are paths. */
 const PATH_COUNTS = new Map([
   'absent', 'check', 'children', 'copy', 'create', 'delete', 'delete_tree', 'get', 'guard', 'mirror.disable', 'mirror.enable',
-  'history', 'history.erase', 'history.get', 'quota.set', 'sequence', 'set', 'stat', 'touch', 'tree', 'watch'
+  'history', 'history.erase', 'history.get', 'put', 'quota.set', 'sequence', 'set', 'stat', 'touch', 'tree', 'watch'
 ].map(name => [name, name === 'copy' ? 2 : 1]))
 /** The field of a result whose entries have paths. */
 const LISTS = new Map([['multi', 'results'], ['tree', 'nodes'], ['history', 'changes']])

@@ -204,6 +204,13 @@ def set_data(path: str, data: Data, version: int, guard: Guards,
     return new_version
 
 
+def put(path: str, data: Data, ttl_ms: Optional[int], guard: Guards,
+        timeout: Optional[float]) -> Operation[int]:
+    options = {} if ttl_ms is None else {"ttl_ms": ttl_ms}
+    version: int = (yield write_request("put", (path, data), options, guard, timeout))["stat"]["version"]
+    return version
+
+
 def delete(path: str, version: int, guard: Guards, timeout: Optional[float]) -> Operation[None]:
     yield write_request("delete", (path,), {"version": version}, guard, timeout)
 

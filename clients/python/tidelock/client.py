@@ -183,6 +183,14 @@ class Client(BaseClient):
         """Replaces a node's data and returns its new version. `version` -1 matches any version."""
         return self._run(ops.set_data(self._full(path), data, version, self._guard(guard), timeout))
 
+    def put(self, path: str, data: Data, *, ttl_ms: Optional[int] = None, guard: Guard = IMPLICIT,
+            timeout: Optional[float] = None) -> int:
+        """Creates a node with its parents, or replaces its data. Returns the new version.
+
+        With `ttl_ms`, an existing node must have that TTL.
+        """
+        return self._run(ops.put(self._full(path), data, ttl_ms, self._guard(guard), timeout))
+
     def delete(self, path: str, version: int = -1, guard: Guard = IMPLICIT, *,
                timeout: Optional[float] = None) -> None:
         """Deletes a node that has no children."""

@@ -346,6 +346,16 @@ static int run_set(struct command *m)
     return put_number(m, code, stat.version);
 }
 
+static int run_put(struct command *m)
+{
+    tl_stat stat = { 0 };
+    tl_guard guard;
+    const int code = tl_put(client, text(m, 0), text(m, 1), length(m, 1),
+                            (uint64_t) number_of(m->args[2], 0), guard_of(text(m, 3), &guard), &stat);
+
+    return put_number(m, code, stat.version);
+}
+
 static int run_delete(struct command *m)
 {
     return tl_delete(client, text(m, 0), -1, NULL);
@@ -797,6 +807,7 @@ static const struct {
     COMMAND(create),
     COMMAND(get),
     COMMAND(set),
+    COMMAND(put),
     COMMAND(delete),
     COMMAND(children),
     COMMAND(call),

@@ -320,6 +320,7 @@ public final class Driver {
             case "get" -> describe(c.get(path));
             case "set" -> through(c, args.get(3))
                     .set(path, second, third == null ? Map.of() : Map.of("version", third), guard(args.get(3)));
+            case "put" -> through(c, args.get(3)).put(path, second, Map.of("ttl_ms", third), guard(args.get(3)));
             case "children" -> c.children(path);
             case "mirror_get" -> describe(mirror.get(path));
             case "mirror_exists" -> mirror.exists(path);

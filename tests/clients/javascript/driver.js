@@ -186,6 +186,7 @@ const commands = {
   get: (limits, path) => client.get(path, limits).then(node => [node.data, node.version]),
   set: (limits, path, data, version, guard) =>
     view(guard).set(path, data, { ...limits, version: given(version), ...guarded(guard) }),
+  put: (limits, path, data, ttl, guard) => view(guard).put(path, data, { ...limits, ttl_ms: ttl, ...guarded(guard) }),
   delete: (limits, path) => client.delete(path, limits),
   children: (limits, path) => client.children(path, limits),
   mirror (_, path, maxStaleness, maxBytes, linearizable) {

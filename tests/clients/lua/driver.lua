@@ -140,6 +140,10 @@ local function writer_of(key)
   return viewed and grants[viewed].guarded or c
 end
 
+function commands.put(scope, path, data, ttl, guard)
+  return must(writer_of(guard):put(path, data, { scope = scope, ttl_ms = ttl, guard = guard_of(guard) })).version
+end
+
 function commands.set(scope, path, data, version, guard)
   return must(writer_of(guard):set(path, data, { scope = scope, version = version, guard = guard_of(guard) })).version
 end

@@ -324,6 +324,9 @@ class Commands:
         return await invoke(self.view(guard).set, path, data, -1 if version is None else version,
                             **self.guarded(guard))
 
+    async def put(self, path, data, ttl, guard):
+        return await invoke(self.view(guard).put, path, data, ttl_ms=ttl, **self.guarded(guard))
+
     def view(self, key):
         return self.grants[key[5:]].guarded if key and key.startswith("view:") else self.client
 

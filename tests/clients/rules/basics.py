@@ -17,6 +17,18 @@ def it_sends_hello_and_opens_a_session(s: Context) -> None:
 
 
 @rule
+def put_creates_or_replaces_a_node(s: Context) -> None:
+    """Send the method `put`, with the client's prefix and guards, and return the new version."""
+    s.connect(prefix=s.path)
+    s.driver.do("lock", "/lock", None)
+    same([s.driver.do("put", "/a/b", data, 0, "view:/lock") for data in (b"1", b"2")], [0, 1], "the versions")
+    same(s.other.insist("get", s.at("a/b"))["data"], b"2", "the data")
+    s.driver.fails("node_exists", "put", "/a/b", b"3", 600000, None)
+    s.driver.do("release", "/lock")
+    s.driver.fails("guard_failed", "put", "/a/b", b"4", 0, "view:/lock")
+
+
+@rule
 def it_names_its_process_on_each_connection(s: Context) -> None:
     """Send `client.name` with program@host:pid, so that operators can identify a lock's holder."""
     s.connect()

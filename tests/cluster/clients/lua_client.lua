@@ -708,6 +708,8 @@ rule("several_ops_are_done_at_once_or_none_of_them", function()
   same(told[9].exists, false)
   same(told[11].count, 1)
   same(assert(c:stat(told[6].path)).czxid, zxid)
+  local puts <const> = assert(c:multi { { "put", "/t/multi/p", "1", ttl_ms = 600000 }, { "put", "/t/multi/p", "2" } })
+  same(puts[2].stat.ttl, 600000)
   local nothing <const>, err <const> = c:multi { { "create", "/t/multi/c" }, { "check", "/t/none" } }
   fails("no_node", nothing, err)
   same(err.failed, 2)

@@ -12,7 +12,7 @@ PATH_BYTES_MAX = 1024
 _PATH_COUNTS = {"copy": 2, **dict.fromkeys((
     "create", "set", "delete", "touch", "delete_tree", "get", "stat", "children", "tree", "check",
     "absent", "guard", "sequence", "watch", "mirror.enable", "mirror.disable", "quota.set",
-    "history", "history.get", "history.erase"), 1)}
+    "put", "history", "history.get", "history.erase"), 1)}
 # The field of a result whose entries have paths.
 _LISTS = {"multi": "results", "tree": "nodes", "history": "changes"}
 

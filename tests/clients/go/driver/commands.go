@@ -116,7 +116,7 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 		return runtime.NumGoroutine(), nil
 	case "unencodable":
 		return c.Call(ctx, "echo.back", tidelock.Map{"channel": make(chan int)})
-	case "create", "get", "set", "delete", "children":
+	case "create", "get", "set", "put", "delete", "children":
 		return nodeCommand(ctx, c, name, path, args[1:])
 	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "give_up", "heartbeat", "give_back_unused":
 		return grantCommand(ctx, c, name, path, args[1:])
@@ -170,6 +170,9 @@ func nodeCommand(ctx context.Context, c *tidelock.Client, name, path string, arg
 			with = append(with, tidelock.Version(args[1].(int64)))
 		}
 		return c.Set(ctx, path, args[0], with...)
+	case "put":
+		c, option := through(c, args[2])
+		return c.Put(ctx, path, args[0], option, tidelock.With("ttl_ms", args[1]))
 	case "delete":
 		return nil, c.Delete(ctx, path)
 	}

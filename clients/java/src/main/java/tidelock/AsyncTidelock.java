@@ -58,6 +58,20 @@ public final class AsyncTidelock {
     }
 
     /**
+     * {@return the future of {@link Tidelock#put}}
+     *
+     * @param path the node's path
+     * @param data its new data
+     * @param options options and guards
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final CompletableFuture<Long> put(String path, Object data, Map<String, Object>... options) {
+        return start("put", Arrays.asList(path, data), options,
+                reply -> Values.number(reply.result().get("stat"), "version"));
+    }
+
+    /**
      * {@return the future of {@link Tidelock#delete}}
      *
      * @param path the node's path

@@ -21,7 +21,7 @@ record Prefix(String root) {
     /** The protocol methods, and the operations of multi, whose first argument is a path. */
     private static final Set<String> WITH_PATH = Set.of("create", "set", "delete", "touch", "delete_tree", "copy",
             "get", "stat", "children", "tree", "check", "absent", "sequence", "acl", "restore", "watch",
-            "mirror.enable", "mirror.disable", "quota.set", "history", "history.get", "history.erase");
+            "put", "mirror.enable", "mirror.disable", "quota.set", "history", "history.get", "history.erase");
 
     static Prefix of(String root) {
         if (root == null || root.isEmpty()) {

@@ -552,6 +552,20 @@ public final class Tidelock implements AutoCloseable {
     }
 
     /**
+     * Creates a node with its parents, or replaces its data.
+     *
+     * @param path the node's path
+     * @param data a String, byte[], ByteBuffer or null
+     * @param options {@link WriteOptions#ttl}, which an existing node must have, and {@linkplain Grant#guard guards}
+     * @return the new version
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final long put(String path, Object data, Map<String, Object>... options) {
+        return Values.number(write("put", Arrays.asList(path, data), options).get("stat"), "version");
+    }
+
+    /**
      * Deletes a node that has no children.
      *
      * @param path the node's path

@@ -48,6 +48,17 @@ public final class Transaction {
     }
 
     /**
+     * Creates a node with its parents, or replaces its data.
+     *
+     * @param path the node's path
+     * @param data as for {@link Tidelock#put}
+     * @return this transaction
+     */
+    public Transaction put(String path, Object data) {
+        return add("put", path, data);
+    }
+
+    /**
      * Deletes a node that has no children.
      *
      * @param path the node's path
