@@ -17,6 +17,10 @@ void recipe_word_split(struct bytes word, struct bytes *recipe, struct bytes *fu
  * functions behind `tidelock lock --limit`, `--shared` and `--exclusive`. */
 bool recipe_word_names(struct bytes word, struct bytes recipe, struct bytes function);
 
+struct rules;
+/* Gets one of the words in compiled rules (rules.h). Returns false after the last one. */
+bool rules_recipe_word_at(const struct rules *r, uint32_t index, struct bytes *word);
+
 /* Returns the names that follow `own`, or null bytes if these are not the words of an `own`
  * rule. `own` alone names a recipe. */
 struct bytes own_names(struct bytes words);

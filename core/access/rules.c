@@ -526,6 +526,12 @@ uint64_t rules_recipe(const struct rules *r, struct bytes name)
     return 0;
 }
 
+bool rules_recipe_word_at(const struct rules *r, uint32_t index, struct bytes *word)
+{
+    if (index < r->recipes_count) *word = r->recipes[index];
+    return index < r->recipes_count;
+}
+
 /* --- calls --- */
 
 /* The server supplies functions named FUNCTION.SUFFIX, which have the rules of FUNCTION. */

@@ -24,6 +24,9 @@ void route_get_lock(struct exchange *x);
 void route_renew_lease(struct exchange *x);
 void route_release_lease(struct exchange *x);
 
+/* openapi.c */
+void route_openapi(struct exchange *x);
+
 /* watch.c */
 void route_watch(struct exchange *x);
 

@@ -46,6 +46,8 @@ const struct http_route HTTP_ROUTES[] = {
       route_watch, "Returns the changes after a cursor, by long poll or as server-sent events." },
     { "GET", "/v1/history/{path}", "history", P(RECURSIVE) | P(LIMIT) | P(CURSOR), HTTP_BODY_NONE,
       route_history, "Lists the recorded changes of a node, the newest first." },
+    { "GET", "/v1/openapi.json", "openapi", 0, HTTP_BODY_NONE,
+      route_openapi, "Describes these routes, and the recipe functions that the caller may call." },
 };
 /* clang-format on */
 #undef P
