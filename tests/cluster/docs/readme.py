@@ -85,6 +85,7 @@ def run_c(text):
 @rule
 def the_first_screen_goes_as_shown():
     out = run_shell("README.md")
+    assert '{"released":true}' in out and '"status"' not in out, "the lock over HTTP: " + out
     assert "I am the leader\n" in out, out
     assert out.index("\n97\n") < out.index("\n94\n"), "a recipe, before and after a kill: " + out
 
@@ -105,6 +106,15 @@ def the_page_about_the_shell():
     assert "/jobs/0000000000\n" in out and "colour = blue{" in out, out
     assert "- colour = blue\n+ colour = red\n" in out and '"version":4' in out, out
     same(execute("tidelock", "get", "/ledger"), "paid", "the guarded write")
+
+
+@rule
+def the_page_about_http():
+    out = run_shell("docs/clients/http.md")
+    same(re.findall(r'"name":"(\w+)"', out), ["guard_failed"], "the errors in " + out)
+    for shown in 'blue{"children":["colour"]', '"data":"red"', '{"released":true}', '{"done":true}':
+        assert shown in out, shown + " is missing in " + out
+    same(out.splitlines()[-1], out.splitlines()[-2], "the result of a retry")
 
 
 @rule
