@@ -181,15 +181,6 @@ void lock_put_kind(struct buf *out, const msgpack_object *lock)
                function.len > 0 ? "." : "", escape_text(function).text);
 }
 
-static const char *verb_of(struct bytes node)
-{
-    if (bytes_equal(node, BYTES_LIT("leader"))) return "led";
-    if (bytes_equal(node, BYTES_LIT("writer"))) return "written";
-    if (bytes_begin_with(node, BYTES_LIT("readers/"))) return "read";
-    if (bytes_begin_with(node, BYTES_LIT("claims/"))) return "claimed";
-    return bytes_begin_with(node, BYTES_LIT("members/")) ? "joined" : "held";
-}
-
 static void put_session(struct buf *out, const msgpack_object *party,
                         const struct session_owners *owners)
 {
@@ -204,11 +195,12 @@ static void put_holders(struct buf *out, const char *indent, const msgpack_objec
                         const msgpack_object *lock, const struct session_owners *owners)
 {
     for (struct items each = field_items(lock, "holders"); items_next(&each);) {
-        buf_printf(out, "%s%s for %s by ", indent, verb_of(field_bytes(each.item, "node")),
-                   age_of(result, each.item).text);
+        buf_printf(out, "%sheld for %s by ", indent, age_of(result, each.item).text);
         put_session(out, each.item, owners);
         if (field_uint(each.item, "token") != 0)
             buf_printf(out, ", token %" PRIu64, field_uint(each.item, "token"));
+        if (field_bytes(each.item, "node").len > 0) buf_put_text(out, ", node ");
+        escape_put(out, field_bytes(each.item, "node"));
         buf_put_u8(out, '\n');
     }
     if (field_is_true(lock, "in_delay"))

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
+#include "core/tree/grant_layouts.h"
 #include "core/tree/grant_record.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
@@ -48,19 +49,17 @@ static void ensure_salt(struct tx *t, struct node *directory)
     CHECK(node_find(&t->over.view, path, directory));
 }
 
-/* The built-in recipes store no records (grant_record.h), and 0.5.0 knows these two names. */
 static bool delays_directory(struct tx *t, struct bytes path)
 {
-    const struct bytes directory = path_parent(path);
     struct grant_record record;
     struct node n;
 
-    if (path_is_root(directory)) return false;
-    return bytes_equal(path_name(directory), BYTES_LIT("holders")) ||
-           bytes_equal(path_name(directory), BYTES_LIT("readers")) ||
-           (node_read_head(&t->over.view, path, &n) &&
-            grant_record_find(&t->over.view, path, n.czxid, &record) &&
-            record.givers.len > 0);
+    for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+        if (l->is_lock && l->is_directory && layout_lock_of(l, path).len > 0) return true;
+    }
+    return !path_is_root(path_parent(path)) && node_read_head(&t->over.view, path, &n) &&
+           grant_record_find(&t->over.view, path, n.czxid, &record) &&
+           record.givers.len > 0;
 }
 
 /* The swapped halves differ from the record of a grant at the same path. */

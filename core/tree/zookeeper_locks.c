@@ -1,5 +1,6 @@
 #include "core/tree/zookeeper_locks.h"
 
+#include "core/tree/grant_layouts.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
@@ -80,30 +81,27 @@ bool zookeeper_lock_is_at(struct kv_view *v, struct bytes path, uint32_t *reads)
     return found;
 }
 
-static bool child_find(struct kv_view *v, struct bytes path, const char *name,
-                       struct node *n)
+/* A TTL node in place of the holder is the lock delay. */
+static bool uses_layout(struct kv_view *v, struct bytes path, const struct holder_layout *l)
 {
-    struct buf child = { 0 };
-
-    path_join(&child, path, bytes_str(name));
-    const bool found = node_read_head(v, buf_bytes(&child), n);
-
-    buf_fini(&child);
-    return found;
-}
-
-/* The recipes describe these nodes. A TTL node in place of the holder is the lock delay. */
-static bool native_lock_is_at(struct kv_view *v, struct bytes path)
-{
+    struct buf holder = { 0 };
     struct node n;
 
-    if (!node_read_head(v, path, &n) || n.children == 0) return false;
-    if (!node_lacks_data(&n) && (bytes_equal(n.data, BYTES_LIT("rwlock")) ||
-                                 bytes_begin_with(n.data, BYTES_LIT("limit "))))
-        return true;
-    if (child_find(v, path, "holder", &n) && (n.owner != 0 || n.life == NODE_TTL))
-        return true;
-    return child_find(v, path, "leader", &n) && (n.owner != 0 || n.life == NODE_TTL);
+    if (!l->is_lock || !node_read_head(v, path, &n) || n.children == 0) return false;
+    if (l->mark != NULL)
+        return !node_lacks_data(&n) && bytes_begin_with(n.data, bytes_str(l->mark));
+    const bool found = node_read_head(v, layout_path(l, path, &holder), &n);
+
+    buf_fini(&holder);
+    return found && (n.owner != 0 || n.life == NODE_TTL);
+}
+
+static bool native_lock_is_at(struct kv_view *v, struct bytes path)
+{
+    for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+        if (uses_layout(v, path, l)) return true;
+    }
+    return false;
 }
 
 bool zookeeper_lock_meets_native(struct kv_view *v, struct bytes prefix)

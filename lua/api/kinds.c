@@ -2,6 +2,7 @@
 
 #include <lauxlib.h>
 
+#include "core/tree/grant_layouts.h"
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
 #include "lua/api/tx_inside.h"
@@ -54,31 +55,19 @@ static const struct reserved_name {
     const char *name;
     size_t len;
     enum recipe_kind kind;
-    enum { STATE, GRANT, GRANT_DIRECTORY } role;
 } RESERVED_NAMES[] = {
-    { NAME(".versions"), CONFIG, STATE },
-    { NAME(".authors"), CONFIG, STATE },
-    { NAME(".rollout"), CONFIG, STATE },
-    { NAME("holder"), LOCK, GRANT },
-    { NAME("leader"), ELECTION, GRANT },
-    { NAME("writer"), RWLOCK, GRANT },
-    { NAME("readers"), RWLOCK, GRANT_DIRECTORY },
-    { NAME("upgrade"), RWLOCK, STATE },
-    { NAME("holders"), SEMAPHORE, GRANT_DIRECTORY },
-    { NAME("more"), SEMAPHORE, STATE },
-    { NAME("items"), QUEUE, STATE },
-    { NAME("claimed"), QUEUE, STATE },
-    { NAME("claims"), QUEUE, GRANT_DIRECTORY },
-    { NAME(".meta"), QUEUE, STATE },
-    { NAME("members"), BARRIER, GRANT_DIRECTORY },
-    { NAME("leavers"), BARRIER, STATE },
-    { NAME("full"), BARRIER, STATE },
-    { NAME("open"), LATCH, STATE },
-    { NAME("leases"), ID, GRANT_DIRECTORY },
-    { NAME("members"), REGISTRY, GRANT_DIRECTORY },
-    { NAME(".changes"), REGISTRY, STATE },
-    { NAME(".known"), REGISTRY, STATE },
-    { NAME(".health"), REGISTRY, STATE },
+    { NAME(".versions"), CONFIG },  { NAME(".authors"), CONFIG },
+    { NAME(".rollout"), CONFIG },   { NAME("holder"), LOCK },
+    { NAME("leader"), ELECTION },   { NAME("writer"), RWLOCK },
+    { NAME("readers"), RWLOCK },    { NAME("upgrade"), RWLOCK },
+    { NAME("holders"), SEMAPHORE }, { NAME("more"), SEMAPHORE },
+    { NAME("items"), QUEUE },       { NAME("claimed"), QUEUE },
+    { NAME("claims"), QUEUE },      { NAME(".meta"), QUEUE },
+    { NAME("members"), BARRIER },   { NAME("leavers"), BARRIER },
+    { NAME("full"), BARRIER },      { NAME("open"), LATCH },
+    { NAME("leases"), ID },         { NAME("members"), REGISTRY },
+    { NAME(".changes"), REGISTRY }, { NAME(".known"), REGISTRY },
+    { NAME(".health"), REGISTRY },
 };
 #define RESERVED_NAMES_END (RESERVED_NAMES + sizeof RESERVED_NAMES / sizeof *RESERVED_NAMES)
 
@@ -308,11 +297,9 @@ _Noreturn void kinds_refuse(lua_State *L)
 
 static bool is_named_like_grant(struct bytes path, enum recipe_kind kind)
 {
-    for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
-        if (r->kind != kind || r->role == STATE) continue;
-        const struct bytes at = r->role == GRANT_DIRECTORY ? path_parent(path) : path;
-
-        if (!path_is_root(at) && is_reserved_as(path_name(at), r)) return true;
+    for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+        if (layout_lock_of(l, path).len > 0 && strcmp(l->recipe, RECIPES[kind]) == 0)
+            return true;
     }
     return false;
 }

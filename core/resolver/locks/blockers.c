@@ -5,23 +5,10 @@
 #include "core/resolver/locks/fields.h"
 #include "core/resolver/locks/waits.h"
 #include "core/session/session.h"
+#include "core/tree/grant_layouts.h"
 #include "core/tree/path.h"
 
 enum { READ_STEPS = 10, STEP_BYTES = 256, DISK_US_MAX = 20000 };
-
-/* The holders that exclude a call of a built-in recipe, whichever node it watches now. */
-static const struct conflict {
-    const char *recipe, *function, *suffix;
-    bool is_directory;
-} CONFLICTS[] = {
-    { "lock", "acquire", "/holder", false },
-    { "lock", "acquire_all", "/holder", false },
-    { "election", "campaign", "/leader", false },
-    { "rwlock", "read", "/writer", false },
-    { "rwlock", "write", "/writer", false },
-    { "rwlock", "write", "/readers", true },
-    { "semaphore", "acquire", "/holders", true },
-};
 
 static bool read_node(struct graph *g, struct bytes path, struct node *n)
 {
@@ -139,7 +126,19 @@ static uint64_t semaphore_need(struct graph *g, const struct request *q, struct 
     return weight > limit ? UINT64_MAX : limit - weight + 1;
 }
 
-/* Returns the call's need, or 0 for a function that is not in the table. */
+static bool is_upgrade(const struct request *q)
+{
+    return request_calls(q, "rwlock", "upgrade");
+}
+
+static bool excludes(const struct holder_layout *l, const struct request *q)
+{
+    return l->is_lock && bytes_equal(q->recipe, bytes_str(l->recipe)) &&
+           (l->sharer == NULL || !request_calls(q, l->recipe, l->sharer));
+}
+
+/* Adds the holders that exclude a call of a built-in lock, whichever node it watches now. Returns the
+ * call's need, or 0 for any other call. */
 static uint64_t add_conflicts(struct graph *g, const struct parked_call *c,
                               const struct request *q)
 {
@@ -147,19 +146,17 @@ static uint64_t add_conflicts(struct graph *g, const struct parked_call *c,
     struct buf locks = { 0 }, path = { 0 };
     uint64_t need = 0;
 
-    if (call_is_built_in(g->r, q)) wait_put_locks(g->r, c, q, &locks);
+    if (c->wants_grant && call_is_built_in(g->r, q) && !is_upgrade(q))
+        wait_put_locks(g->r, c, q, &locks);
     for (struct reader each = reader_of(buf_bytes(&locks)); reader_left(&each) > 0;
          g->steps++) {
         const struct bytes lock = read_bytes(&each, SIZE_MAX);
 
-        for (size_t i = 0; i < sizeof CONFLICTS / sizeof *CONFLICTS; i++) {
-            if (!request_calls(q, CONFLICTS[i].recipe, CONFLICTS[i].function)) continue;
-            buf_clear(&path);
-            buf_put_bytes_raw(&path, lock);
-            buf_put_text(&path, CONFLICTS[i].suffix);
-            struct ref_node *node = ref_node_find(g->r, buf_bytes(&path));
+        for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
+            if (!excludes(l, q)) continue;
+            struct ref_node *node = ref_node_find(g->r, layout_path(l, lock, &path));
 
-            if (CONFLICTS[i].is_directory) add_children(g, node, weighs);
+            if (l->is_directory) add_children(g, node, weighs);
             else add_node(g, node, 1);
             need = weighs ? semaphore_need(g, q, lock) : 1;
         }
@@ -183,11 +180,6 @@ static uint64_t add_nodes(struct graph *g, const struct parked_call *c, struct b
     }
     g->steps += count;
     return count;
-}
-
-static bool is_upgrade(const struct request *q)
-{
-    return request_calls(q, "rwlock", "upgrade");
 }
 
 /* Returns the call's need. */

@@ -3,7 +3,7 @@
 #include "core/machine/recipe_viewer.h"
 #include "core/resolver/locks/blockers.h"
 #include "core/resolver/locks/deadlocks.h"
-#include "core/resolver/locks/layouts.h"
+#include "core/tree/grant_layouts.h"
 #include "core/tree/path.h"
 
 /* Walking the finished graph is much cheaper than building it. */

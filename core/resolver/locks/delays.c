@@ -65,10 +65,8 @@ static bool layout_has_delay(struct delay_search *s, const struct holder_layout 
 {
     struct buf text = { 0 };
 
-    if (!l->has_delay || (!l->is_directory && held > 0)) return false;
-    buf_put_bytes_raw(&text, lock);
-    buf_put_bytes_raw(&text, l->suffix);
-    const struct bytes path = buf_bytes(&text);
+    if (!l->is_lock || (!l->is_directory && held > 0)) return false;
+    const struct bytes path = layout_path(l, lock, &text);
     const bool found =
         path_check(path) == 0 &&
         (has_record(s->r, path, l->is_directory) ||

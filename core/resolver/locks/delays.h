@@ -5,7 +5,7 @@
 #ifndef CORE_RESOLVER_LOCKS_DELAYS_H
 #define CORE_RESOLVER_LOCKS_DELAYS_H
 
-#include "core/resolver/locks/layouts.h"
+#include "core/tree/grant_layouts.h"
 #include "core/resolver/locks/table.h"
 
 /* The searches of one listing share a limit. */

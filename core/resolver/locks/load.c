@@ -2,7 +2,7 @@
  * (grant_record.h). Without one, it has the name of a built-in layout, or, if a leader of 0.5.0 gave it, a lock
  * delay or a time limit. */
 #include "core/kv/pause.h"
-#include "core/resolver/locks/layouts.h"
+#include "core/tree/grant_layouts.h"
 #include "core/resolver/locks/table.h"
 #include "core/resolver/txn/bookkeeping.h"
 #include "core/tree/grant_record.h"
@@ -115,10 +115,7 @@ void locks_load_one(struct resolver *r, struct bytes path)
     struct node n;
 
     for (const struct holder_layout *l = LAYOUTS; l < LAYOUTS + LAYOUTS_COUNT; l++) {
-        buf_clear(&node);
-        buf_put_bytes_raw(&node, path);
-        buf_put_bytes_raw(&node, l->suffix);
-        if (!node_read(&r->pending.view, buf_bytes(&node), &n)) continue;
+        if (!node_read(&r->pending.view, layout_path(l, path, &node), &n)) continue;
         if (!l->is_directory) consider(r, buf_bytes(&node), &n);
         else if (n.children > 0) load_children(r, buf_bytes(&node));
     }

@@ -7,7 +7,7 @@
 #include "core/resolver/locks/blockers.h"
 #include "core/resolver/locks/deadlocks.h"
 #include "core/resolver/locks/fields.h"
-#include "core/resolver/locks/layouts.h"
+#include "core/tree/grant_layouts.h"
 #include "core/resolver/locks/waits.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"

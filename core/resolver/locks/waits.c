@@ -3,7 +3,7 @@
 #include "core/base/check.h"
 #include "core/resolver/calls/runs.h"
 #include "core/resolver/locks/fields.h"
-#include "core/resolver/locks/layouts.h"
+#include "core/tree/grant_layouts.h"
 #include "core/resolver/locks/table.h"
 #include "core/tree/path.h"
 

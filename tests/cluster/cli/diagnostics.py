@@ -73,7 +73,7 @@ def locks_ranks_by_waiting_time_and_selects_a_client() -> None:
          first["waiters"], "why has the same data")
     same([each["path"] for each in listed("--client", "billing")["locks"]], ["/locks/report"],
          "one client's locks")
-    assert "read for" in command("locks", "/locks/quiet").stdout
+    assert ", node readers/" in command("locks", "/locks/quiet").stdout
     assert "/locks/report" in command("top", "--by", "locks").stdout
     same(command("session", "end", str(third.id)).returncode, 0, "session end")
 
