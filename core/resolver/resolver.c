@@ -240,8 +240,9 @@ static int request_resolve(struct resolver *r, const struct asker *asker, const 
     switch (session_read(view, a->session, &s) ? session_judge_live(view, &s, a->seq, a->ack)
                                                : SESSION_OVER) {
     case SESSION_NEW:
-        if (s.lease_bound_ms != 0 && lease_rejects(r, a)) return 0;
-        return results_give_way(r, &s, a) ? 0 : resolve_new(r, a, q, request);
+        if (results_give_way(r, &s, a)) return 0;
+        if (s.lease_bound_ms != 0 && lease_rejects(r, a, q)) return 0;
+        return resolve_new(r, a, q, request);
     case SESSION_REPEATED:
         if (results_give_way(r, &s, a)) return 0;
         if (!user_repeat(r, a, q)) txn_repeat(r, a);

@@ -2,7 +2,8 @@
  *
  * A client opens a session with a bound on its later time to live, acquires its grants as usual, and calls
  * `_lease.keep`. Until then the session has its ordinary timeout, so a client that dies while it waits leaves
- * nothing behind. From then on the session lives as long as its *record*, and takes no more requests:
+ * nothing behind. From then on the session lives as long as its *record*. It takes only another `keep`
+ * or a close, which a client sends if it has missed the response:
  *
  *     TREE_LEASES/<session>    ttl_ms, then the path and token of each node that the session owned
  *

@@ -300,10 +300,6 @@ static bool rejects_early_end(struct resolver *r, const struct asker *a,
 static void keep(struct resolver *r, const struct asker *a, const struct request *q,
                  uint64_t ttl_ms, struct kept_session *l)
 {
-    if (lease_read(r, a->session, l)) {
-        refuse(r, a, ERR_REFUSED, "the session is a lease already");
-        return;
-    }
     if (ttl_ms < LEASE_TTL_MIN_MS || ttl_ms > l->session.lease_bound_ms) {
         refuse(r, a, ERR_BAD_PARAMS,
                "the session was not opened for a lease of this length: use the client's "
@@ -535,6 +531,17 @@ static bool is_handle_of(struct bytes handle, const struct kept_session *l)
     return is_equal;
 }
 
+static bool is_lease_call(const struct request *q)
+{
+    return bytes_equal(q->recipe, BYTES_LIT(LEASE_RECIPE_FORWARDED)) ||
+           bytes_equal(q->recipe, BYTES_LIT(LEASE_RECIPE));
+}
+
+static bool is_keep(const struct request *q)
+{
+    return is_lease_call(q) && bytes_equal(q->function, BYTES_LIT("keep"));
+}
+
 static void resolve(struct resolver *r, const struct asker *a, const struct request *q)
 {
     struct bytes padded = bytes_of(q->args.ptr + 3, LEASE_ARGUMENT_BYTES);
@@ -542,8 +549,9 @@ static void resolve(struct resolver *r, const struct asker *a, const struct requ
     const bool releases = bytes_equal(q->function, BYTES_LIT("release"));
     struct kept_session l = { 0 };
 
-    if (bytes_equal(q->function, BYTES_LIT("keep"))) {
-        keep(r, a, q, number_at_start(argument), &l);
+    if (is_keep(q)) {
+        if (lease_read(r, a->session, &l)) renew(r, a, &l);
+        else keep(r, a, q, number_at_start(argument), &l);
     } else if (bytes_equal(q->function, BYTES_LIT("claim"))) {
         claim(r, a, argument, &l);
     } else if (!lease_read(r, number_at_start(argument), &l)) {
@@ -564,9 +572,7 @@ static void resolve(struct resolver *r, const struct asker *a, const struct requ
 
 bool lease_takes_call(struct resolver *r, const struct asker *a, const struct request *q)
 {
-    if (!bytes_equal(q->recipe, BYTES_LIT(LEASE_RECIPE_FORWARDED)) &&
-        !bytes_equal(q->recipe, BYTES_LIT(LEASE_RECIPE)))
-        return false;
+    if (!is_lease_call(q)) return false;
     if (q->args.len != 3 + LEASE_ARGUMENT_BYTES || q->args.ptr[0] != BIN_16) {
         refuse(r, a, ERR_NOT_ALL_READY,
                "leases need version 0.6.0 or later on all servers");
@@ -577,16 +583,17 @@ bool lease_takes_call(struct resolver *r, const struct asker *a, const struct re
     return true;
 }
 
-bool lease_rejects(struct resolver *r, const struct asker *a)
+bool lease_rejects(struct resolver *r, const struct asker *a, const struct request *q)
 {
     struct kept_session l = { 0 };
-    const bool is_forced = a->seq == 0 && a->ack == REQUEST_CLOSE_FORCED;
-    const bool rejects = !is_forced && lease_read(r, a->session, &l);
+    const bool rejects =
+        q->kind != REQUEST_SESSION_CLOSE && !is_keep(q) && lease_read(r, a->session, &l);
 
     lease_fini(&l);
     if (rejects)
-        txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED,
-                            BYTES_LIT("the session has become a lease"));
+        refuse(r, a, ERR_REFUSED,
+               "the session has become a lease: call `keep` again to get its handle, or "
+               "close the client to release it");
     return rejects;
 }
 

@@ -84,7 +84,7 @@ void lease_close(struct resolver *r, const struct asker *a)
     struct session s;
 
     if (session_read(&r->pending.view, a->session, &s)) {
-        if (!lease_rejects(r, a) && !ending_begin(r, a, false))
+        if (!ending_begin(r, a, false))
             txn_refuse_unstored(r, a, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY));
     } else if (!ending_join(r, a)) {
         txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });

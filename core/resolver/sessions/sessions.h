@@ -42,7 +42,7 @@ uint64_t lease_left_ms(struct resolver *r, uint64_t session); /* 0: it is no lea
 /* The lease whose record this node is, or 0. */
 uint64_t lease_of_record(struct resolver *r, struct bytes path, const struct node *n);
 /* For a new request in a session. True: the session has become a lease, and the request was rejected. */
-bool lease_rejects(struct resolver *r, const struct asker *a);
+bool lease_rejects(struct resolver *r, const struct asker *a, const struct request *q);
 
 /* endings.c */
 /* Ends the asker's session, which lives, unless is_put_off() is true afterwards. False: that is

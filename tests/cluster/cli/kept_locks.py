@@ -137,7 +137,7 @@ def mistakes_are_rejected_and_leave_the_lease_alone() -> None:
 
 
 @rule
-def the_former_connection_can_repeat_the_call_but_cannot_use_or_close_the_lease() -> None:
+def the_former_connection_can_only_keep_the_lease_again_or_close_it() -> None:
     with cluster.connect(cluster.follower()) as c:
         plain = c.call("session.open", timeout_ms=600000)["id"]
         same(refusal(c, "call", "_lease.keep", {"ttl": 1000}, session=plain, seq=1), "bad_params")
@@ -149,11 +149,17 @@ def the_former_connection_can_repeat_the_call_but_cannot_use_or_close_the_lease(
         lease = c.call(*call, session=session, seq=4)["value"]
         same(lease["guards"], [[grant["path"], grant["token"]]])
         same(c.call(*call, session=session, seq=4)["value"], lease)
-        same(refusal(c, "call", "lock.release", grant, session=session, seq=5), "session_expired")
-        same(refusal(c, "session.close", session), "session_expired")
+        same(refusal(c, "call", "lock.release", grant, session=session, seq=5), "refused")
+        same(c.call(*call, session=session, seq=6)["value"], lease)
         assert is_held("/j")
-    same(cli("session", "end", str(session))[0], OK)
-    assert not is_held("/j")
+        c.call("session.close", session)
+    assert is_free("/j")
+
+
+@rule
+def an_operator_ends_a_lease_without_its_handle() -> None:
+    same(cli("session", "end", keep("/r").split("-")[0])[0], OK)
+    assert not is_held("/r")
 
 
 @rule
