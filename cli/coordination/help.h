@@ -77,7 +77,8 @@
     "client is still the leader, the exit status is 5 (or --conflict-status). If the\n"     \
     "leadership is lost, the next candidate waits for --delay.\n"                           \
     "\n"                                                                                    \
-    "--call campaigns with your own recipe's function, as in `tidelock lock`:\n"            \
+    "--call campaigns with your own recipe's function, as in `tidelock lock`. --value\n"    \
+    "becomes its argument `value`:\n"                                                       \
     "  tidelock elect --call zoned.campaign '{\"path\": \"/db\", \"zone\": \"a\"}' -- ./db\n" \
     "\n"                                                                                    \
     "--observe runs no command. It prints a line whenever the leader or its value\n"        \

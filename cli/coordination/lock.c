@@ -88,11 +88,12 @@ static const struct hold_kind ANY_LOCK = {
 
 /* --- a declared grant --- */
 
-/* --wait 0, --max-hold and --min-hold replace the members `try`, `max_hold` and `min_hold`. */
+/* --wait 0, --max-hold, --min-hold and --value replace the members `try`, `max_hold`, `min_hold` and `value`. */
 static void pack_members(struct buf *params, msgpack_object_map map, const struct options *o)
 {
     const bool try_only = options_number(o, FLAG_WAIT, 1) == 0;
     const bool is_limited = options_given(o, FLAG_MAX_HOLD), is_kept = options_given(o, FLAG_MIN_HOLD);
+    const char *value = options_text(o, FLAG_CANDIDATE, NULL);
     struct buf members = { 0 };
     uint32_t count = 0;
 
@@ -100,11 +101,16 @@ static void pack_members(struct buf *params, msgpack_object_map map, const struc
         if (try_only && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("try"))) continue;
         if (is_limited && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("max_hold"))) continue;
         if (is_kept && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("min_hold"))) continue;
+        if (value != NULL && bytes_equal(rpc_bytes(&map.ptr[i].key), BYTES_LIT("value"))) continue;
         pack_object(&members, &map.ptr[i].key);
         pack_object(&members, &map.ptr[i].val);
         count++;
     }
-    pack_map(params, count + try_only + is_limited + is_kept);
+    pack_map(params, count + try_only + is_limited + is_kept + (value != NULL));
+    if (value != NULL) {
+        pack_cstr(params, "value");
+        pack_cstr(params, value);
+    }
     pack_max_hold(params, o);
     buf_put_bytes_raw(params, buf_bytes(&members));
     buf_fini(&members);
@@ -144,10 +150,10 @@ int lock_hold_declared(const struct options *o, struct hold_kind lock)
 
     buf_fini(&unused);
     if (!is_plain_lock(o) || options_given(o, FLAG_DELAY) || options_given(o, FLAG_LABEL) ||
-        options_given(o, FLAG_CANDIDATE) || options_given(o, FLAG_OBSERVE)) {
+        options_given(o, FLAG_OBSERVE)) {
         return report_usage(o->command,
                             "--call cannot be combined with --limit, --shared, --exclusive, "
-                            "--delay, --label, --value or --observe; pass the function's own arguments");
+                            "--delay, --label or --observe; pass the function's own arguments");
     }
     if (why != NULL) {
         return report_usage(o->command,

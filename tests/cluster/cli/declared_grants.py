@@ -48,6 +48,8 @@ def a_leader_that_is_asked_to_stop_gets_sigterm_and_can_still_write() -> None:
         same(near[:2], (OK, "/db/leader\n"))
         same(far.result()[0], OK)
     assert exists("/saved")
+    same(cli(*elect, '{"path": "/db", "zone": "far", "value": "x"}', "--value", "db1:5432", "--",
+             TIDELOCK, "get", "/db/leader")[1].strip(), "db1:5432")
 
 
 @rule
