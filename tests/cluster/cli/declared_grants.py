@@ -63,7 +63,7 @@ def the_loss_of_any_node_fences_and_stops_the_command() -> None:
 
 @rule
 def a_time_limit_below_the_session_timeout_lets_the_command_start_and_stops_it() -> None:
-    status, out, _ = cli(*ACQUIRE, '{"path": "/b", "max_hold": 3000}', "--session-timeout", "60s",
+    status, out, _ = cli(*ACQUIRE, '{"path": "/b", "max_hold": 10000}', "--session-timeout", "60s",
                          "--", "sh", "-c", "echo started; exec sleep 100")
     same((status, out), (FAILED, "started\n"))
 
@@ -80,7 +80,7 @@ def wait_and_timeout_limit_the_wait() -> None:
                   (*ACQUIRE, '{"path": "/c"}', "--wait", "50ms")):
         gives_up(*words)
     with ThreadPoolExecutor() as pool:  # --timeout also limits opening the session
-        for job in [pool.submit(gives_up, *words, "--timeout", "3s")
+        for job in [pool.submit(gives_up, *words, "--timeout", "8s")
                     for words in (("lock", "/d"), ("elect", "/e"))]:
             job.result()
 

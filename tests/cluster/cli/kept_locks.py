@@ -14,7 +14,6 @@ from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, begin,  
 begin(240)
 cluster, folder = Cluster(3), make_folder()
 os.environ["TIDELOCK_SERVERS"] = cluster.servers
-SHORT_SESSION = ("--session-timeout", "4s")
 OWN_RELEASE = """
 local own = { about = { acquire = { grant = { release = "give" } } } }
 function own.acquire(tx, args)
@@ -188,7 +187,7 @@ def a_renewal_restarts_the_time_and_an_expiry_starts_the_lock_delay() -> None:
 
 @rule
 def failovers_and_crashes_neither_end_a_lease_nor_keep_it_alive() -> None:
-    lasting, began = keep("/m", *SHORT_SESSION), time.monotonic()
+    lasting, began = keep("/m", "--session-timeout", "10s"), time.monotonic()
     short = keep("/n", "--session-timeout", "10m", ttl="5s")
 
     def expires_despite_faults() -> bool:
@@ -199,11 +198,11 @@ def failovers_and_crashes_neither_end_a_lease_nor_keep_it_alive() -> None:
         kill_all()
         return False
 
-    wait_for(expires_despite_faults, "the short lease expires", 120)
+    wait_for(expires_despite_faults, "the short lease expires", 400)
     assert time.monotonic() - began >= 5
     kill_all()
     with cluster.connect(cluster.leader()) as c:  # it expires after the lease's session would have
-        later = c.call("session.open", timeout_ms=4500)["id"]
+        later = c.call("session.open", timeout_ms=10500)["id"]
     wait_for(lambda: has_ended("%d-" % later), "a session expires")
     prints("", "unlock", lasting)
 

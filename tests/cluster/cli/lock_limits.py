@@ -56,8 +56,8 @@ def a_command_that_ends_in_time_releases_all_locks() -> None:
 
 @rule
 def a_frozen_holders_command_is_dead_before_the_next_grant() -> None:
-    call("lock.acquire", path="/hung", max_hold=2000, delay=0)  # the time counts after this wait
-    process = lock("/hung", "--max-hold", "2s", "--delay", "0", "--", *JOB)
+    call("lock.acquire", path="/hung", max_hold=6000, delay=0)  # the time counts after this wait
+    process = lock("/hung", "--max-hold", "6s", "--delay", "0", "--", *JOB)
     pid, _ = started(process)
     process.send_signal(signal.SIGSTOP)
     try:

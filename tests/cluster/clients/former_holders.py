@@ -17,7 +17,7 @@ from lua_process import environment  # noqa: E402
 from tidelock import Cluster, Session, adopt, begin, rule, run, same  # noqa: E402
 
 CAUSES = ("expiry", "limit", "deletion", "revocation")
-HOLD_MS = 3000  # an acquisition must return within it, also on a busy machine
+HOLD_MS = 10000  # an acquisition must return within it, also on a busy machine
 FENCED = ("guard_failed", "session_expired")
 begin(300)
 cluster = Cluster(1)

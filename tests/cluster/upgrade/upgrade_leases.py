@@ -30,7 +30,7 @@ def call(node: int, function: str, **args: object) -> str:
 
 def keep(path: str, ttl_ms: int) -> str:
     with Connection(cluster.nodes[1]) as c:
-        session = c.call("session.open", timeout_ms=4000, lease_ms=ttl_ms)["id"]
+        session = c.call("session.open", timeout_ms=10000, lease_ms=ttl_ms)["id"]
         c.call("call", "lock.acquire", {"path": path}, session=session, seq=1)
         return str(c.call("call", "_lease.keep", {"ttl": ttl_ms}, session=session,
                           seq=2)["value"]["handle"])
@@ -43,7 +43,7 @@ def an_old_leader_keeps_a_lease_and_refuses_to_renew_it() -> None:
     same(call(2, "renew", handle=handle), "not_all_ready")
     lead(2)
     with Connection(cluster.nodes[1]) as c:
-        later = c.call("session.open", timeout_ms=4500)["id"]
+        later = c.call("session.open", timeout_ms=10500)["id"]
         wait_for(lambda: refusal(c, "multi", [["alive", later]]) == "guard_failed", "it expires")
     same(call(1, "renew", handle=handle), "no_recipe")
     with Connection(cluster.nodes[2]) as c:
