@@ -421,7 +421,7 @@ void write_start(struct exchange *x)
     else begin(x);
 }
 
-/* If this request is lost, the session expires. The leader rejects it for a lease. */
+/* If this request is lost, the session expires. It also ends a lease whose handle was not sent. */
 void write_abandon(struct exchange *x)
 {
     const struct service *s = x->conn->service;
