@@ -157,6 +157,11 @@ class Machine:
         with open(self.root + path, encoding="utf-8", errors="replace") as file:
             return file.read()
 
+    def log(self, unit):
+        if REAL_SYSTEMD:
+            return self.run("journalctl -o cat -u " + unit)[1]
+        return self.read("/var/log/%s.service.log" % unit)
+
     def destroy(self):
         """Kills all its processes at once, and frees its address."""
         tell("ip", "link", "delete", self.link)

@@ -33,6 +33,16 @@ def fails(machine, script, status, words):
     same((result[0], words in result[1]), (status, True), script + "\n" + result[1])
 
 
+def fails_at_timeout(machine, script, status, words):
+    """For a command that fails when its short --timeout ends. It must never succeed, but a stall
+    can give it another error."""
+    def has_error():
+        found, output = machine.run(script)
+        assert found != 0, script + "\n" + output
+        return found == status and words in output
+    wait_for(has_error, "%s fails with %d and '%s'" % (script, status, words))
+
+
 class Operator:
     """Types on the machine `own`. It stands in for `ssh` to `hosts`, a dict by the last number of
     the address."""

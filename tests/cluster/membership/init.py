@@ -5,7 +5,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from hosts import Host, Hosts, print_logs, wait_voters  # noqa: E402
-from tidelock import begin, rule, run, same, wait_for, wait_reads  # noqa: E402
+from tidelock import Cluster, begin, rule, run, same, wait_for, wait_reads  # noqa: E402
 
 begin(200)
 del os.environ["TIDELOCK_TEST_INIT"]
@@ -17,8 +17,8 @@ def start_waiting(*hosts: Host) -> None:
         host.start()
     for host in hosts:
         host.wait_log(WAITS)
-        wait_for(lambda h=host: "cluster_id" in h.status(), "it responds")
-        same(host.status()["cluster_id"], 0, "the cluster ID")
+        status = wait_for(lambda h=host: Cluster.told_at(h.client), "it responds")
+        same(status["cluster_id"], 0, "the cluster ID")
 
 
 def empty(host: Host) -> None:

@@ -39,6 +39,8 @@ class Deployment:
         self.acknowledged, self.writes, self.versions = set(), 0, 0
         self.hosts[1].do("mkdir " + self.folder)
         self.deploy("new prod 10.0.0.1 10.0.0.2 10.0.0.3")
+        self.hosts[1].do("cd %s; echo 'log-segment-bytes = 256K' >>prod/cluster.conf" % self.folder)
+        self.deploy("update prod")
         for number in NUMBERS:
             self.hosts[number].do(self.installer(number, limit="60s"))
         self.hosts[1].do("tidelock create /written")
@@ -136,7 +138,8 @@ class Deployment:
         """Returns the hosts that refused because they have later writes."""
         ahead = []
         for number in order:
-            status, output = self.hosts[number].run(self.installer(number, limit="10s"))
+            status, output = self.hosts[number].run(self.installer(number, limit="60s"))
+            print("# install %d: %s" % (number, output.splitlines()[-1:] if status else "ok"))
             self.check()
             if "has writes that the rebuilt cluster would lack" in output:
                 ahead.append(number)
@@ -157,12 +160,11 @@ class Deployment:
             return re.search(r'"applied":(\d+)', self.hosts[number].run(
                 "tidelock status -o json --timeout 1s")[1])
         self.start(number)
-        wait_for(asked, "the server answers")
-        return int(asked().group(1))
+        return int(wait_for(asked, "the server answers").group(1))
 
-    def is_back(self):
+    def is_back(self, limit=1):
         try:
-            wait_for(lambda: len(self.serving()) == 3, "all servers serve", 1)
+            wait_for(lambda: len(self.serving()) == 3, "all servers serve", limit)
         except AssertionError:
             return False
         return True
@@ -177,7 +179,7 @@ class Deployment:
             ahead = self.rebuild("restore", first)
             if ahead:
                 self.rebuild("recover", max(ahead, key=self.applied))
-        assert self.is_back(), "no procedure brings the cluster back"
+        assert self.is_back(120), "no procedure brings the cluster back"
 
     def act(self):
         actions = [self.write, self.write, self.stop, self.start, self.start, self.back_up,

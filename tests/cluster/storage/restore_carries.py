@@ -13,6 +13,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from command import NOT_PERMITTED  # noqa: E402
 from secured import Secured  # noqa: E402
 from tidelock import TIDELOCKD, Server, begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
@@ -38,7 +39,12 @@ def next_name():
 
 
 def reads(user, path):
-    return "secret" in cluster.cli("--timeout", "3s", "get", path, user=user)[1]
+    """A suspended key fails only at the timeout, so that is short, and a stall can use it up."""
+    def response():
+        status, output = cluster.cli("--timeout", "3s", "get", path, user=user)
+        is_rejected = status == NOT_PERMITTED or "suspended" in output or "bad_key" in output
+        return output if status == 0 or is_rejected else None
+    return "secret" in wait_for(response, "the server responds")
 
 
 def stop():

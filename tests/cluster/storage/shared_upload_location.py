@@ -40,7 +40,8 @@ def client(cluster: str) -> str:
 def start(cluster: str) -> None:
     host.do("tidelockd --id 1 --cluster prod --data $PWD/{0} --client unix:$PWD/{0}.sock "
             "--admin off >{0}.log 2>&1 &".format(cluster))
-    wait_for(lambda: host.run(client(cluster) + "create /" + cluster)[0] == 0, "it serves", 60)
+    wait_for(lambda: host.run(client(cluster) + "get /")[0] == 0, "it serves", 60)
+    host.do(client(cluster) + "create /" + cluster)
 
 
 def job(cluster: str, status: int) -> str:

@@ -52,7 +52,8 @@ def this_build_restores_them_with_the_bundle_of_the_release():
     host = Machine(site, 1).install(NEW)
     host.do(INSTALL + "tidelock delete /tidelock/suspended-keys")
     same(host.do("tidelock get /archived --access /backup/prod/admin.access").strip(), "yes")
-    assert "can be restored" in host.do("tidelock backup rehearse")
+    assert "can be restored" in host.do(  # while no upload is in progress
+        "flock /var/lib/tidelock-backup/upload-lock.part tidelock backup rehearse")
 
 
 @rule
