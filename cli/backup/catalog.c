@@ -47,6 +47,7 @@ static void read_header(struct catalog_entry *e, int fd)
         memcpy(e->cluster, h->cluster, sizeof e->cluster);
         e->founding = h->founding;
         e->lineage = h->level.founding;
+        e->recoveries = h->level.recoveries;
         e->slot = h->slot;
         e->zxid = h->zxid;
         e->time_ms = h->time_ms;

@@ -21,6 +21,7 @@ struct catalog_entry {
     char cluster[BACKUP_NAME_MAX + 1];
     uint64_t founding, slot, zxid, nodes, bytes;
     uint64_t lineage; /* the first ID of the cluster, which a restore keeps; 0: unknown */
+    uint32_t recoveries; /* 0: never restored or recovered; a later rebuild has more */
     int64_t time_ms;
 };
 

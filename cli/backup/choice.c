@@ -1,15 +1,18 @@
 #include "cli/backup/choice.h"
 
+#include <inttypes.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/backup/diff.h"
 #include "cli/backup/writer.h"
 #include "cli/common/clock.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/report.h"
+#include "core/base/host_paths.h"
 
 int backup_target_read(const struct options *o, struct replay_ask *target)
 {
@@ -35,6 +38,7 @@ static bool fits(const struct backup_choice *c, const struct catalog_entry *e)
     if (e->state != CATALOG_BACKUP || (t->to_zxid != 0 && e->zxid > t->to_zxid) ||
         (t->to_time_ms != 0 && e->time_ms > t->to_time_ms))
         return false;
+    if (c->recoveries_below != 0 && e->recoveries >= c->recoveries_below) return false;
     if (e->lineage != 0 && c->lineage != 0) return e->lineage == c->lineage;
     return strcmp(e->cluster, c->cluster) == 0;
 }
@@ -50,7 +54,9 @@ static void suggest_older(const struct backup_choice *c, size_t failed)
                 s->backups, offsite_at(s, failed + 1)->name);
 }
 
-static int download_newest(const struct backup_choice *c, const struct offsite_run *t)
+/* Skips the backups that were taken after `until_ms`, unless that is 0. */
+static int download_newest(const struct backup_choice *c, const struct offsite_run *t,
+                           int64_t until_ms)
 {
     const struct offsite *s = &c->offsite;
     int status = 0;
@@ -58,7 +64,7 @@ static int download_newest(const struct backup_choice *c, const struct offsite_r
     for (size_t i = 0; i < offsite_count(s) && status == 0; i++) {
         const struct offsite_backup *b = offsite_at(s, i);
 
-        if (c->target.to_time_ms != 0 && b->time_s * 1000 > c->target.to_time_ms) continue;
+        if (until_ms != 0 && b->time_s * 1000 > until_ms) continue;
         status = offsite_download_backup(s, t, b->name);
         if (status != 0) suggest_older(c, i);
         const struct catalog_entry e = catalog_examine(s->backups, b->name);
@@ -89,15 +95,69 @@ static int download_archive(const struct backup_choice *c, const struct offsite_
 
 /* --- a directory --- */
 
-static int choose_local(struct backup_choice *c, const char *folder)
+static int find_newest(const struct backup_choice *c, const char *folder,
+                       struct catalog_entry *newest)
 {
     struct catalog all;
 
     if (!catalog_read(&all, folder)) return backup_report_error(c->o, folder, "read it");
     for (size_t i = 0; i < all.count; i++) {
-        if (fits(c, &all.at[i])) c->entry = all.at[i];
+        if (fits(c, &all.at[i])) *newest = all.at[i];
     }
     free(all.at);
+    return 0;
+}
+
+/* A copy that was restored by hand inherits the node, but has more recoveries than it records. */
+static bool is_own_rebuild(const struct backup_choice *c)
+{
+    struct buf text = { 0 };
+    char id[24];
+    uint32_t recoveries;
+
+    (void) backup_read_node(c->o, c->path, HOST_REBUILT_NODE, &text);
+    buf_put_u8(&text, '\0');
+    const bool is_requested =
+        sscanf((const char *) text.ptr, "%23s %*s %" SCNu32, id, &recoveries) == 2 &&
+        recoveries == c->entry.recoveries;
+
+    buf_fini(&text);
+    for (struct bytes rest = bytes_str(c->rebuilds); is_requested && rest.len > 0;) {
+        if (bytes_equal(bytes_cut(&rest, ' '), bytes_str(id))) return true;
+    }
+    return false;
+}
+
+static int expect_one_history(struct backup_choice *c, const struct offsite_run *t,
+                              const char *folder)
+{
+    struct catalog_entry other = { .state = CATALOG_OTHER };
+    const int64_t rebuilt_ms = RECOVER_EPOCH_MS + (int64_t) c->entry.recoveries * 1000;
+
+    if (c->rebuilds == NULL || c->entry.recoveries == 0 || is_own_rebuild(c)) return 0;
+    c->recoveries_below = c->entry.recoveries;
+    int status = download_newest(c, t, rebuilt_ms);
+
+    if (status == 0) status = find_newest(c, folder, &other);
+    if (status != 0 || other.state != CATALOG_BACKUP) return status;
+    report_note(c->o->command,
+                "the backups have two histories. The newest may be a drill's, because your "
+                "directory did not request its rebuild at %s. Choose one of these, or "
+                "another backup from `tidelock backup list %s`:",
+                report_time((uint64_t) rebuilt_ms).text, folder);
+    report_note(c->o->command, "  the earlier cluster (ID %016" PRIx64 "): `--from %s/%s`",
+                other.founding, folder, other.name);
+    report_note(c->o->command, "  the rebuilt cluster (ID %016" PRIx64 "): `--from %s`",
+                c->entry.founding, c->path);
+    return CLI_CONFLICT;
+}
+
+static int choose_local(struct backup_choice *c, const struct offsite_run *t,
+                        const char *folder)
+{
+    int status = find_newest(c, folder, &c->entry);
+
+    if (status != 0) return status;
     if (c->entry.state != CATALOG_BACKUP) {
         report_note(c->o->command,
                     "%s has no readable backup of this cluster from before the target: see "
@@ -107,8 +167,9 @@ static int choose_local(struct backup_choice *c, const char *folder)
         return CLI_NOT_FOUND;
     }
     snprintf(c->path, sizeof c->path, "%.3000s/%s", folder, c->entry.name);
-    report_note(c->o->command, "using the backup %s", c->path);
-    return 0;
+    status = expect_one_history(c, t, folder);
+    if (status == 0) report_note(c->o->command, "using the backup %s", c->path);
+    return status;
 }
 
 static int choose_in_directory(struct backup_choice *c, const struct offsite_run *t,
@@ -118,9 +179,9 @@ static int choose_in_directory(struct backup_choice *c, const struct offsite_run
 
     offsite_init(&c->offsite, folder);
     if (offsite_is_set(&c->offsite)) status = offsite_list(&c->offsite, t);
-    if (status == 0) status = download_newest(c, t);
+    if (status == 0) status = download_newest(c, t, c->target.to_time_ms);
     status = tolerate(c, status);
-    return status == 0 ? choose_local(c, folder) : status;
+    return status == 0 ? choose_local(c, t, folder) : status;
 }
 
 /* --- a file --- */

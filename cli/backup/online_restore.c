@@ -73,6 +73,7 @@ static int choose(struct online_restore *r, const char *given)
     c->target = *target;
     c->cluster = r->live_cluster;
     c->lineage = r->past.live.lineage;
+    if (c->lineage != 0) c->recoveries_below = r->past.live.recoveries + 1;
     const int status = backup_choose(c, given);
 
     offsite_fini(&c->offsite);

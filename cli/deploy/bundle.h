@@ -48,6 +48,7 @@ enum { HOST_BUNDLE_VALUE_MAX = 8192 };
     X(erase, "erase", false)                                                               \
     X(rebuild, "rebuild", false)                                                           \
     X(rebuild_id, "rebuild-id", false)                                                     \
+    X(rebuild_earlier, "rebuild-earlier", false)                                           \
     X(rebuild_on, "rebuild-on", false)                                                     \
     X(rebuild_hosts, "rebuild-hosts", false)                                               \
     X(rebuild_from, "rebuild-from", false)                                                 \

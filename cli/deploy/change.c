@@ -18,6 +18,7 @@
 #include "cli/deploy/settings.h"
 #include "cli/deploy/steps.h"
 #include "core/access/key.h"
+#include "core/base/text.h"
 #include "core/tls/cert_generate.h"
 
 /* After the initial hosts have changed, a host without data must never create a cluster. */
@@ -464,6 +465,24 @@ static void put_own_key(struct buf *text, const struct options *o)
     tls_wipe(&access);
 }
 
+/* Puts the directory's earlier requests into the bundle, and adds this one to them. */
+static int record_request(struct buf *text, const struct options *o, uint64_t id)
+{
+    enum { IDS_BYTES_MAX = 4000 };
+    const struct file_path path = path_of(dir.path, "rebuilds", "");
+    struct buf old = { 0 }, ids = { 0 };
+    int status = file_read_if_exists(o, path.text, &old);
+    struct bytes rest = buf_bytes(&old), earlier = text_line(&rest);
+
+    if (earlier.len > IDS_BYTES_MAX) earlier.len = IDS_BYTES_MAX;
+    buf_printf(&ids, "%" PRIu64 " %.*s\n", id, PRINTED(earlier));
+    if (earlier.len > 0) buf_printf(text, "rebuild-earlier = %.*s\n", PRINTED(earlier));
+    if (status == CLI_OK) status = file_store(o, path.text, buf_bytes(&ids));
+    buf_fini(&old);
+    buf_fini(&ids);
+    return status;
+}
+
 static int write_rebuild(const struct options *o, const char *kind, const char *first)
 {
     char address[SERVER_TEXT_MAX];
@@ -480,9 +499,11 @@ static int write_rebuild(const struct options *o, const char *kind, const char *
     }
     put_hosts(&texts[0], first);
     put_own_key(&texts[0], o);
-    const int status = bundle_write_all(
-        &dir, &(struct bundle_extras){ first, buf_bytes(&texts[0]), buf_bytes(&texts[1]) });
+    int status = record_request(&texts[0], o, id);
+    const struct bundle_extras extras = { first, buf_bytes(&texts[0]),
+                                          buf_bytes(&texts[1]) };
 
+    if (status == CLI_OK) status = bundle_write_all(&dir, &extras);
     buf_fini(&texts[0]);
     buf_fini(&texts[1]);
     return status;

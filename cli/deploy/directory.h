@@ -4,6 +4,7 @@
  *     HOST.conf      the settings of one host. These files are the list of hosts.
  *     files/         files that every host gets
  *     ca.key, ca.pem, retired-cas.pem, admin.access
+ *     rebuilds       the IDs of its latest restores and recoveries (cli/backup/choice.h)
  *     HOST.bundle    derived from the above. It keeps its certificate while that is valid.
  *
  * Release 0.4.0 wrote no HOST.conf, so opening derives them from the bundles and admin.access.

@@ -64,9 +64,10 @@ static int expect_cluster(const struct host *h, const char *addresses, bool wait
         report_note(
             h->o.command,
             "this server cannot join, because no host with a leader accepts it (%.*s). "
-            "After a TLS error, check that the bundle is from the current CA. If all hosts "
-            "were lost, run `tidelock deploy restore`. If the cluster was never created, "
-            "begin again with `tidelock deploy new` and all its hosts",
+            "Start the other hosts, and repeat this command. After a TLS error, check that "
+            "the bundle is from the current CA. If all hosts were lost, run `tidelock "
+            "deploy "
+            "restore`",
             PRINTED(why));
     }
     buf_fini(&why);
@@ -366,9 +367,11 @@ static int restore_into(const struct host *h, const char *staging)
     struct words w;
 
     begin_words(&w, h, RESTORE_CONFIG);
-    c = (struct backup_choice){
-        .o = &h->o, .target = target_of(&w), .cluster = b->cluster, .needs_offsite = true
-    };
+    c = (struct backup_choice){ .o = &h->o,
+                                .target = target_of(&w),
+                                .cluster = b->cluster,
+                                .needs_offsite = true,
+                                .rebuilds = b->rebuild_earlier };
     int status =
         backup_choose(&c, b->rebuild_from[0] != '\0' ? b->rebuild_from : b->backups);
 

@@ -25,7 +25,7 @@ static uint64_t request_id(const struct host *h)
     return strtoull(h->bundle.rebuild_id, NULL, 10);
 }
 
-/* Frees `text`, which has pairs of numbers. Returns the pair with the highest first number. */
+/* Frees `text`, which has values of HOST_REBUILT_NODE. Returns the one with the highest ID. */
 static struct rebuilt take_latest(struct buf *text)
 {
     struct rebuilt latest = { 0 }, r;
@@ -33,6 +33,7 @@ static struct rebuilt take_latest(struct buf *text)
     buf_put_u8(text, '\0');
     for (char *at = (char *) text->ptr; (r.id = strtoull(at, &at, 10)) != 0;) {
         r.zxid = strtoull(at, &at, 10);
+        (void) strtoull(at, &at, 10); /* the recoveries */
         if (r.id > latest.id) latest = r;
     }
     buf_fini(text);

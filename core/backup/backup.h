@@ -24,6 +24,8 @@
 #include "core/machine/machine.h"
 
 enum { BACKUP_NAME_MAX = 64 };
+/* 2020. A restore or a recovery raises `recoveries` to the seconds since then. */
+#define RECOVER_EPOCH_MS INT64_C(1577836800000)
 
 struct backup_head {
     char cluster[BACKUP_NAME_MAX + 1], build[BACKUP_NAME_MAX + 1];

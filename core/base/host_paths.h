@@ -20,7 +20,7 @@
 #define HOST_OPERATOR_KEY "TIDELOCK_OPERATOR_KEY"
 /* They then write this file in the data directory, with the zxid of the last transaction that they kept. */
 #define HOST_REBUILT_AT "identity.rebuilt-at"
-/* They also write "ID ZXID" to this node, which every later backup contains. */
+/* They also write "ID ZXID RECOVERIES" to this node, which every later backup contains. */
 #define HOST_REBUILT_NODE "/tidelock/rebuilt"
 /* A server creates a cluster only if its data directory has this file. It deletes the file
  * when it has a cluster. */

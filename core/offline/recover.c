@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "core/access/suspension.h"
+#include "core/backup/backup.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/host_paths.h"
@@ -273,12 +274,15 @@ static void store_node(struct machine *m, struct bytes path, struct bytes data)
 /* The other hosts read it before this server serves. */
 static void store_request(struct recovery *r)
 {
-    struct buf text = { 0 };
+    struct buf zxid = { 0 };
+    char text[80];
 
-    buf_printf(&text, "%.20s ", getenv(HOST_INSTALLING));
-    if (marker_read(r->dir.path, HOST_REBUILT_AT, &text))
-        store_node(&r->machine, BYTES_LIT(HOST_REBUILT_NODE), bytes_str((const char *) text.ptr));
-    buf_fini(&text);
+    if (marker_read(r->dir.path, HOST_REBUILT_AT, &zxid)) {
+        snprintf(text, sizeof text, "%.20s %.20s %u", getenv(HOST_INSTALLING), (const char *) zxid.ptr,
+                 (unsigned) r->machine.level.recoveries + 1); /* machine_refound() adds one */
+        store_node(&r->machine, BYTES_LIT(HOST_REBUILT_NODE), bytes_str(text));
+    }
+    buf_fini(&zxid);
 }
 
 /* A sequence that the state lacks may have begun in the lost writes. */

@@ -25,7 +25,6 @@ enum { RECOVER_NUMBER_LEAP = IDENTITY_NUMBER_LEAP };
 /* More than a cluster gives out in a millisecond. They stay below 2^53, which is what a double holds,
  * until the year 2290. */
 #define RECOVER_ZXIDS 1024
-#define RECOVER_EPOCH_MS INT64_C(1577836800000) /* 2020 */
 /* A cluster must use one rate for all its backups, or a later restore could give lower zxids.
  * Release 0.2.0 uses the higher rate, so only clusters that were created later use that of
  * first_zxid.h. */
