@@ -102,7 +102,12 @@ static int disable_units(const struct host *h)
         report_note(h->o.command, "systemctl could not disable the units");
         return CLI_FAILED;
     }
-    return host_stop_server(h);
+    const int status = host_stop_server(h);
+
+    /* A removed server has exited with status 1. With a pattern, no unit needs to be loaded. */
+    if (h->has_systemd)
+        (void) PROGRAM_RUN("systemctl", "reset-failed", "tidelock*.service");
+    return status;
 }
 
 int host_erase(struct host *h)

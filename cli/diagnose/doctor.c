@@ -96,10 +96,8 @@ static void check_quorum(struct findings *f)
             (unsigned) followed_leader());
     } else if (is_bootstrapping()) {
         findings_add(f, FINDING_BAD, "quorum",
-                     "to create a new cluster, start every server in `members`, and run "
-                     "`tidelock init`. If the cluster already exists, "
-                     "configure the empty servers with `join` instead (" MANUAL
-                     "operations/membership.md)",
+                     "start the other servers. If the empty servers still wait, their logs "
+                     "have the next step",
                      "the cluster has no leader: the responding servers have no data yet, "
                      "and are waiting for the first contact with all other members");
     } else {

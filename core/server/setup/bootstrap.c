@@ -92,6 +92,12 @@ bool bootstrap_forbids_members(const struct config *c)
 
 const char *bootstrap_advice(const struct config *c)
 {
+    if (strcmp(c->file, HOST_CONFIG) == 0 && access(HOST_SERVER_DROPIN, F_OK) == 0)
+        return "this server's data directory is empty. The server joins by itself when the "
+               "other hosts have a leader, so start them. If it should have data, check "
+               "that "
+               "the volume is mounted. If all hosts are lost, run `tidelock deploy "
+               "restore`";
     if (member_file_forbids_bootstrap(c))
         return c->found_or_join ? DATADIR_EMPTIED_AUTO_TEXT : DATADIR_EMPTIED_TEXT;
     return "this server's data directory is empty. To create a new cluster, start all "

@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(HERE, "../../lib"))
 import machines  # noqa: E402
 from packaged_machines import Machine, Site  # noqa: E402
 from tidelock import BIN, begin, rule, run, same, wait_for  # noqa: E402
-from typed_manual import Operator, blocks, by_hand, fails  # noqa: E402
+from typed_manual import Operator, blocks, by_hand, fails, fails_at_timeout  # noqa: E402
 
 ROOT = os.path.join(HERE, "../../..")
 WHY = machines.missing()
@@ -30,13 +30,21 @@ CONFLICT, UNREACHABLE, USAGE = 5, 3, 2
 FILES = "find /etc/tidelock /etc/systemd/system/tidelock* -type f -printf '%p %i %T@\\n' | sort"
 RCLONE = """#!/bin/sh -e
 test -r "$2"; name=/archive/offsite/${4#*/}
-case $3 in rcat) rm -f "$name"; cat >"$name" ;; cat) cat "$name" ;; lsf) ls /archive/offsite ;; esac
+case $3:$name in rcat:*.backup.age) %s ;; esac
+case $3 in cat) exec cat "$name" ;; lsf) exec ls /archive/offsite ;; esac
+part=$(mktemp -p /archive/offsite .XXXXXX); cat >"$part"; chmod 644 "$part"; mv -f "$part" "$name"
 """
+
+
+def put_rclone(host, before_backup=":"):
+    """As in an object store, no other host sees a part of an upload."""
+    machines.write(host.root + "/usr/bin/rclone.new", RCLONE % before_backup, 0o755)
+    os.rename(host.root + "/usr/bin/rclone.new", host.root + "/usr/bin/rclone")
 
 
 def new_host(number):
     host = Machine(site, number)
-    machines.write(host.root + "/usr/bin/rclone", RCLONE, 0o755)
+    put_rclone(host)
     return host
 
 
@@ -59,10 +67,11 @@ TIDELOCK = PREPARE.split()[0]
 INSTALLER = INSTALL[0].split()[2]
 ADMIN = "export TIDELOCK_ACCESS=prod/admin.access\n"
 DIRECTORY = "/var/lib/tidelock-backup"
+STOP_UPLOADS = "flock %s/upload-lock.part systemctl stop tidelock-upload" % DIRECTORY  # cuts none
 
 
 def doctor_reports(words):
-    wait_for(lambda: words in own.run(DOCTOR)[1], "doctor reports: " + words, 30)
+    wait_for(lambda: words in own.run(DOCTOR)[1], "doctor reports: " + words)
 
 
 def server_process(host):
@@ -120,8 +129,9 @@ def the_first_host_is_closed_while_it_waits_for_the_others():
                 "mkdir -m 700 /var/lib/tidelock/lost+found")
     printed = type_line(INSTALL[0])
     assert "10.0.0.2" in printed and "10.0.0.3" in printed, printed
-    fails(own, DOCTOR, 1, "install the remaining bundles")
-    fails(own, TIDELOCK + " get / --any --servers 10.0.0.1 --timeout 2s", 1, "tls_required")
+    fails_at_timeout(own, DOCTOR, 1, "install the remaining bundles")
+    fails_at_timeout(own, TIDELOCK + " get / --any --servers 10.0.0.1 --timeout 2s", 1,
+                     "tls_required")
     same(hosts[1].do("stat -c '%U %a' /etc/tidelock/server.pem /var/lib/tidelock"),
          "tidelock 600\ntidelock 700\n", "owners and modes")
 
@@ -303,15 +313,15 @@ def an_upload_that_cannot_be_repeated_does_not_block_later_ones():
     def newest():
         return own.do("ls /archive/offsite/*.backup.age | tail -1").strip()
 
-    def run_job(rclone):
-        machines.write(hosts[3].root + "/usr/bin/rclone", rclone, 0o755)
+    def run_job(before_backup):
+        put_rclone(hosts[3], before_backup)
         time.sleep(1)  # backups are named by the second
         return hosts[3].run("systemctl start tidelock-backup")[0]
-    keeping = RCLONE.replace('rm -f "$name"', 'test ! -e "$name"')
-    assert run_job(keeping.replace('cat >"$name"', 'head -c 9 >"$name"; false')) != 0
+    keeping = 'test ! -e "$name"'
+    assert run_job(keeping + '; head -c 9 >"$name"; false') != 0
     truncated = newest()
     same((run_job(keeping), newest() > truncated), (0, True), "the next job")
-    same(run_job(RCLONE), 0, "a job that can overwrite")
+    same(run_job(":"), 0, "a job that can overwrite")
     assert int(own.do("stat -c %s " + truncated)) > 9
 
 
@@ -320,8 +330,7 @@ def the_upload_service_replaces_a_truncated_archive_file():
     def is_whole():
         return hosts[3].run("test $(stat -c %%s %s) -gt 9" % uploaded)[0] == 0
 
-    hosts[3].do("tidelock restart; systemctl start tidelock-backup\n"
-                "flock %s/upload-lock.part systemctl stop tidelock-upload" % DIRECTORY)
+    hosts[3].do("tidelock restart; systemctl start tidelock-backup; " + STOP_UPLOADS)
     local = hosts[3].do("ls /var/lib/tidelock-archive/*.archive | tail -1").strip()
     uploaded = "/archive/offsite/%s.age" % os.path.basename(local)
     hosts[3].do("rm -f {0}; echo cut >{0}; echo {1} >{2}/uploading.part\n"
@@ -395,7 +404,10 @@ def a_bundle_erases_only_the_server_that_it_names():
 @rule
 def a_removed_host_is_erased_and_can_be_added_again():
     remove, erase = blocks("membership.md", "Remove a server")[0].splitlines()
-    operator.type([remove, remove, erase, erase, "cp prod/10.0.0.4.bundle eraser"])
+    operator.type([remove, remove])
+    wait_for(lambda: hosts[4].run("systemctl is-failed tidelockd")[0] == 0, "the server exits")
+    operator.type([erase, erase, "cp prod/10.0.0.4.bundle eraser"])
+    assert hosts[4].run("systemctl is-failed tidelockd")[0] != 0, "the unit is still failed"
     hosts[4].do("! systemctl is-enabled tidelockd || exit; ls %s/*.backup || exit\n"
                 "! ls -d /etc/tidelock /var/lib/tidelock /var/lib/tidelock.* | grep ^/" % DIRECTORY)
     operator.type(blocks("membership.md", "Add a server")[0])
@@ -434,8 +446,8 @@ def no_empty_cluster_is_created_beside_its_backups():
     hosts[1].do("systemctl start tidelock-backup; tidelock set /apps/web/colour archived")
     time.sleep(1)  # backups are named by the second
     hosts[1].do("tidelock restart; systemctl start tidelock-backup")
-    for host in hosts.values():  # so that the loss cuts off no upload
-        host.do("flock %s/upload-lock.part systemctl stop tidelock-upload" % DIRECTORY)
+    for host in hosts.values():
+        host.do(STOP_UPLOADS)
     own.do("rm $(ls /archive/offsite/*.backup.age | tail -1)")  # only the archive has the write
     lose_hosts(1, 2, 3)
     type_line(COPY[0].replace("prod/", "founding/"))
@@ -470,7 +482,8 @@ def all_hosts_are_restored_from_the_uploads_in_three_commands():
     assert len(RESTORE + [ADMIT]) <= 3, RESTORE
     operator.type([RESTORE[0], "cp -r prod used", *RESTORE[1:]])
     doctor_reports("rejects the access keys")  # but not that of the operator
-    fails(own, "tidelock get /apps/web/colour --access web.access --timeout 1s", 1, "suspended")
+    fails_at_timeout(own, "tidelock get /apps/web/colour --access web.access --timeout 1s", 1,
+                     "suspended")
     hosts[1].do(ADMIT)
     check_doctor()
     same(own.do("tidelock get /apps/web/colour --access web.access").strip(), "archived", "data")
@@ -548,7 +561,7 @@ def a_host_with_later_writes_does_not_join_a_restored_cluster():
     fails(own, "PATH=$PWD/idle:$PATH tidelock deploy apply idle", 7, "does not serve")
     recover = "tidelock deploy recover prod 10.0.0.2 --accept-loss"
     fails(*operator.remote(UPDATE[2]), CONFLICT, "`%s`" % recover)
-    fails(hosts[1], "tidelock get /apps/web/colour --timeout 1s", 7, "")
+    fails_at_timeout(hosts[1], "tidelock get /apps/web/colour --timeout 1s", 7, "")
     stop_servers(1)
     operator.type([recover + " --skip-ids 9", UPDATE[2], UPDATE[1], UPDATE[3]])
     same(own.do(ADMIN + "tidelock get /apps/web/colour").strip(), "newest", "the data")
@@ -593,6 +606,8 @@ def an_emptied_host_creates_no_cluster_by_restarting():
                 "systemctl start tidelockd")
     wait_for(lambda: hosts[4].read("/var/lib/tidelock/identity"), "the server starts", 60)
     assert "joined = no" in hosts[4].read("/var/lib/tidelock/identity")
+    wait_for(lambda: "joins by itself" in hosts[4].log("tidelockd"), "its advice is to wait")
+    assert "tidelock init" not in hosts[4].log("tidelockd")
 
 
 @rule
@@ -623,7 +638,7 @@ def an_uploaded_archive_that_ends_before_the_backup_needs_no_flag():
     install = UPDATE[3].replace("prod/", "one/")
     hosts[3].do("systemctl stop tidelockd")  # writes the archive
     operator.type([install, "tidelock deploy restore one --force"])
-    hosts[3].do("systemctl stop tidelock-upload tidelockd; rm /var/lib/tidelock-*/*.archive")
+    hosts[3].do(STOP_UPLOADS + "; systemctl stop tidelockd; rm /var/lib/tidelock-*/*.archive")
     output = type_line(install)
     assert "restored the cluster" in output and "--id" not in output, output
 
@@ -631,7 +646,7 @@ def an_uploaded_archive_that_ends_before_the_backup_needs_no_flag():
 @rule
 def the_first_host_discards_its_own_later_writes_only_if_the_operator_chooses_that():
     install = UPDATE[3].replace("prod/", "one/")
-    hosts[3].do("systemctl stop tidelock-upload tidelockd; cp -a /var/lib/tidelock-archive "
+    hosts[3].do(STOP_UPLOADS + "; systemctl stop tidelockd; cp -a /var/lib/tidelock-archive "
                 "/root/archive; systemctl start tidelockd")
     wait_for(lambda: hosts[3].run("tidelock get /")[0] == 0, "the server is back", 60)
     hosts[3].do("tidelock create /unarchived; systemctl stop tidelockd\n"
@@ -648,7 +663,7 @@ def the_first_host_discards_its_own_later_writes_only_if_the_operator_chooses_th
 def show_logs():
     for host in hosts.values():
         for unit in ("tidelockd", "tidelock-backup"):
-            for line in host.read("/var/log/%s.service.log" % unit).splitlines()[-8:]:
+            for line in host.log(unit).splitlines()[-8:]:
                 print("# %s: %s" % (host.address, line))
 
 
