@@ -27,6 +27,7 @@
 
 enum {
     TEXT_BYTES_MAX = 256 << 20,
+    LOCK_POLL_US = 50000,
     /* The archive file with a backup's slot can be written this long before the backup. */
     ARCHIVE_LEAD_S = 120,
 };
@@ -285,6 +286,13 @@ static int repeat_upload(const struct offsite *s, const struct offsite_run *t,
     return 0;
 }
 
+static bool has_ending(const char *text, const char *ending)
+{
+    const size_t len = strlen(text);
+
+    return len >= strlen(ending) && strcmp(text + len - strlen(ending), ending) == 0;
+}
+
 /* Repeats the unfinished uploads whose names have this ending. */
 static int repeat_uploads(const struct offsite *s, const struct offsite_run *t,
                           const char *command, const char *ending)
@@ -295,10 +303,7 @@ static int repeat_uploads(const struct offsite *s, const struct offsite_run *t,
 
     read_file(path_of(s->backups, UPLOADING).text, &list);
     for (struct bytes rest = buf_bytes(&list); status == 0 && next_path(&rest, &path);) {
-        const size_t len = strlen(path.text);
-
-        if (len >= strlen(ending) && strcmp(path.text + len - strlen(ending), ending) == 0)
-            status = repeat_upload(s, t, command, path.text);
+        if (has_ending(path.text, ending)) status = repeat_upload(s, t, command, path.text);
     }
     buf_fini(&list);
     return status;
@@ -336,13 +341,43 @@ static int upload_archive(const struct offsite *s, const struct offsite_run *t,
     return status;
 }
 
-/* Returns a descriptor to close. Some network file systems have no locks. */
+static bool has_truncated_archive(const struct offsite *s)
+{
+    struct buf list = { 0 };
+    struct offsite_path path;
+    struct stat file;
+    bool found = false;
+
+    read_file(path_of(s->backups, UPLOADING).text, &list);
+    for (struct bytes rest = buf_bytes(&list); next_path(&rest, &path);) {
+        found |= has_ending(path.text, ".archive") && stat(path.text, &file) == 0 &&
+                 file.st_mtime >= offsite_at(s, 0)->time_s;
+    }
+    buf_fini(&list);
+    return found;
+}
+
+/* A mark that cannot be written is missing or old, so the servers report that too. */
+void offsite_mark_archive(const struct offsite *s, bool is_complete)
+{
+    const struct offsite_path mark = path_of(s->archive, ARCHIVED_UPLOAD_MARK);
+
+    if (s->archive[0] == '\0') return;
+    if (is_complete && utimensat(AT_FDCWD, mark.text, NULL, AT_SYMLINK_NOFOLLOW) == 0)
+        return;
+    (void) unlink(mark.text);
+    if (is_complete) (void) archived_write(s->archive, ARCHIVED_UPLOAD_MARK, BYTES_LIT(""));
+}
+
+/* Returns a descriptor to close. After an interruption, no command runs anyway. Some network file systems have no locks. */
 static int lock_uploads(const struct offsite *s)
 {
     const int fd =
         open(path_of(s->backups, UPLOAD_LOCK).text, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
-    (void) flock(fd, LOCK_EX);
+    while (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK &&
+           interrupt_came() == 0)
+        usleep(LOCK_POLL_US);
     return fd;
 }
 
@@ -356,11 +391,13 @@ int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *c
     if (status == 0) status = expect_listed(s, t->o, name);
     if (status == 0 && s->archive[0] != '\0') status = upload_archive(s, t, command);
     if (status == 0) status = repeat_uploads(s, t, command, "");
+    if (status == 0) offsite_mark_archive(s, true);
     if (lock >= 0) close(lock);
     return status;
 }
 
-int offsite_upload_archive(struct offsite *s, const struct offsite_run *t)
+int offsite_upload_archive(struct offsite *s, const struct offsite_run *t,
+                           bool *is_complete)
 {
     const int lock = lock_uploads(s);
     int status = offsite_list(s, t);
@@ -368,6 +405,8 @@ int offsite_upload_archive(struct offsite *s, const struct offsite_run *t)
     if (status == 0 && offsite_count(s) > 0) status = upload_archive(s, t, s->upload);
     /* The backup job may be uploading its backup, for which it needs no lock. */
     if (status == 0) status = repeat_uploads(s, t, s->upload, ".archive");
+    *is_complete = status == 0 && offsite_count(s) > 0 && !has_truncated_archive(s);
+    if (interrupt_came() == 0) offsite_mark_archive(s, *is_complete);
     if (lock >= 0) close(lock);
     return status;
 }

@@ -56,8 +56,13 @@ int offsite_list(struct offsite *s, const struct offsite_run *t);
 int offsite_upload(struct offsite *s, const struct offsite_run *t, const char *command,
                    const char *name);
 
-/* Uploads only those archive files. */
-int offsite_upload_archive(struct offsite *s, const struct offsite_run *t);
+/* Uploads only those archive files. Even after a success, the copy is not complete if the other site
+ * has no backup, or a truncated file that its newest backup needs. */
+int offsite_upload_archive(struct offsite *s, const struct offsite_run *t,
+                           bool *is_complete);
+/* Renews or deletes ARCHIVED_UPLOAD_MARK, from which the servers report the uploads. The two functions
+ * above call it. */
+void offsite_mark_archive(const struct offsite *s, bool is_complete);
 
 /* After offsite_list(). They skip what this host already has. */
 int offsite_download_backup(const struct offsite *s, const struct offsite_run *t,

@@ -83,6 +83,7 @@ static int report_failure(const struct options *o, const char *kind, const char 
 static int run(const struct offsite_run *t, const char *kind, const char *command,
                const char *path, const char *input_path, int output)
 {
+    if (interrupt_came() != 0) return CLI_FAILED;
     const int input = open(input_path, O_RDONLY | O_CLOEXEC);
     int result = -1;
 

@@ -1,7 +1,7 @@
 /* upload_service.c -- `tidelock backup upload`: uploads each archive file as soon as it appears.
  *
- * The other site is contacted only when the archive has changed. After a failure, the command exits,
- * and its unit starts it again. */
+ * The other site is contacted only when the archive has changed, or its copy is incomplete. After a
+ * failure, the command exits, and its unit starts it again. */
 #include "cli/backup/offsite.h"
 #include "cli/commands.h"
 #include "cli/common/clock.h"
@@ -11,7 +11,7 @@
 #include "core/base/hash.h"
 #include "core/base/host_paths.h"
 
-enum { LOOK_MS = 2000, UPLOAD_MS_MAX = 10 * 60 * 1000 };
+enum { LOOK_MS = 2000, RETRY_MS = 20000, UPLOAD_MS_MAX = 10 * 60 * 1000 };
 
 static uint64_t hash_archive(const struct offsite *s)
 {
@@ -29,6 +29,7 @@ static int follow_archive(const struct options *o, struct offsite *s)
 {
     struct pollfd none = { .fd = -1 };
     uint64_t uploaded = 0;
+    bool is_complete = false;
     int status = CLI_OK;
 
     interrupt_catch();
@@ -36,9 +37,11 @@ static int follow_archive(const struct options *o, struct offsite *s)
         const struct offsite_run t = { .o = o, .until_ms = clock_now_ms() + UPLOAD_MS_MAX };
         const uint64_t hash = hash_archive(s);
 
-        if (hash != uploaded) status = offsite_upload_archive(s, &t);
+        if (is_complete && hash == uploaded) offsite_mark_archive(s, true);
+        else status = offsite_upload_archive(s, &t, &is_complete);
         uploaded = hash;
-        if (status == CLI_OK) (void) interrupt_poll(&none, 0, LOOK_MS);
+        if (status == CLI_OK)
+            (void) interrupt_poll(&none, 0, is_complete ? LOOK_MS : RETRY_MS);
     }
     return interrupt_came() != 0 ? CLI_OK : status;
 }

@@ -36,6 +36,7 @@ void status_facts_read(const msgpack_object *status, struct server_facts *s)
         .disk_low = field_is_true(status, "disk_low"),
         .bundle_outdated = field_is_true(status, "bundle_outdated"),
         .keys_suspended = field_is_true(status, "keys_suspended"),
+        .upload_failing = field_is_true(status, "upload_failing"),
         .rehearsal_failed = field_is_true(status, "rehearsal_failed"),
     };
     for (struct items each = field_items(status, "failing_timers"); items_next(&each);)

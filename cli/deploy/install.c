@@ -364,6 +364,7 @@ static void on_status(void *faults, const msgpack_object *result)
 {
     *(bool *) faults = field_uint(result, "boot_faults") != 0 ||
                        field_is_true(result, "bundle_outdated") ||
+                       field_is_true(result, "upload_failing") ||
                        field_bytes(result, "start_error").len > 0;
 }
 

@@ -6,6 +6,10 @@
 #include "core/backup/archived.h"
 #include "core/base/bytes.h"
 
+/* This file exists while the directory's uploads work. Its time is when the other site last had all
+ * of the directory (cli/backup/offsite.h). */
+#define ARCHIVED_UPLOAD_MARK ".uploaded"
+
 /* Appends a struct archived_file for each file of the cluster, or of all clusters if
  * `founding` is NULL. The entries are sorted by cluster and first slot. Returns 0 or an
  * errno. */

@@ -74,6 +74,7 @@ struct backup_record last_backup_read(struct kv_view *v, uint64_t founding)
         record.bytes = last_backup_number(n.data, "bytes");
         record.period_s = (uint32_t) last_backup_number(n.data, "period_s");
         record.rehearsal_failed = last_backup_number(n.data, "rehearsal_failed") != 0;
+        record.has_offsite = last_backup_number(n.data, "rehearsed_with") != 0;
     }
     if (node_read(v, BYTES_LIT(BACKUP_FAILED), &n) && n.mzxid > saved_zxid)
         record.failures = (uint32_t) last_backup_number(n.data, "failures");

@@ -21,6 +21,7 @@ struct backup_record {
     uint32_t period_s;     /* 0: unknown */
     uint32_t failures;     /* runs since that backup */
     bool rehearsal_failed; /* cli/backup/rehearse.h */
+    bool has_offsite;      /* the archive is uploaded too (cli/backup/offsite.h) */
 };
 
 /* A restored cluster has no record, although it inherits the node of the original. */

@@ -273,6 +273,14 @@ static void check_archive(struct findings *f, const struct server_facts *s)
                      " min behind the latest changes",
                      s->node, s->archive_delay_ms / MINUTE_MS);
     }
+    if (s->upload_failing) {
+        findings_add(f, FINDING_WARN, "upload",
+                     "read `journalctl -u tidelock-upload` on its host, and check that the "
+                     "unit runs",
+                     "the archive of server %" PRIu32 " is not being uploaded, so the "
+                     "off-site copy may lack recent writes",
+                     s->node);
+    }
     if (s->archive_gap) {
         findings_add(f, FINDING_WARN, "archive",
                      "take a new backup: systemctl start tidelock-backup",

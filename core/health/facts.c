@@ -46,8 +46,8 @@ void server_facts_put(struct buf *out, const struct server_facts *s)
 #undef PUT
     buf_put_bytes(out, bytes_str(s->archive_error));
     buf_put_bytes(out, bytes_str(s->timer_names));
-    const bool warns =
-        s->disk_low || s->bundle_outdated || s->rehearsal_failed || s->keys_suspended;
+    const bool warns = s->disk_low || s->bundle_outdated || s->rehearsal_failed ||
+                       s->keys_suspended || s->upload_failing;
     const bool boots = s->boot_faults == 0 && s->start_error[0] == '\0';
 
     if (s->background_skipped == 0 && !s->background_suspended && s->backup_period_s == 0 &&
@@ -66,6 +66,7 @@ void server_facts_put(struct buf *out, const struct server_facts *s)
     buf_put_uint(out, s->bundle_outdated);
     buf_put_uint(out, s->rehearsal_failed);
     buf_put_uint(out, s->keys_suspended);
+    buf_put_uint(out, s->upload_failing);
 }
 
 static void read_text(struct reader *r, char out[FACTS_TEXT_MAX])
@@ -94,6 +95,7 @@ static void read_optional(struct reader *r, struct server_facts *s)
     s->bundle_outdated = read_uint(r) != 0;
     s->rehearsal_failed = read_uint(r) != 0;
     s->keys_suspended = read_uint(r) != 0;
+    s->upload_failing = read_uint(r) != 0;
 }
 
 bool server_facts_read(struct bytes in, struct server_facts *s)

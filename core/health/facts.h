@@ -53,6 +53,7 @@ struct server_facts {
     bool bundle_outdated;             /* revisions.h */
     bool rehearsal_failed;            /* the latest attempt to restore the off-site copy */
     bool keys_suspended;              /* core/access/suspension.h */
+    bool upload_failing;              /* its archive does not reach the other site */
 };
 
 /* Adds to timer_names, if it fits. `error` is the name of the latest error, and may be empty. */

@@ -157,6 +157,26 @@ static void report_gap(const struct archive *a)
     counters.archive_gap = missing > saved;
 }
 
+static void on_mark(uv_fs_t *mark)
+{
+    struct archive *a = mark->data;
+
+    counters.archive_uploaded_s = mark->result == 0 ? mark->statbuf.st_mtim.tv_sec : 0;
+    a->reads_mark = false;
+    uv_fs_req_cleanup(mark);
+}
+
+static void read_mark(struct archive *a)
+{
+    char path[CONFIG_PATH_MAX + sizeof "/" ARCHIVED_UPLOAD_MARK];
+
+    if (a->reads_mark) return;
+    snprintf(path, sizeof path, "%s/" ARCHIVED_UPLOAD_MARK, a->config->archive);
+    a->mark.data = a;
+    a->reads_mark = true;
+    if (uv_fs_stat(a->timer.loop, &a->mark, path, on_mark) != 0) a->reads_mark = false;
+}
+
 /* --- the thread --- */
 
 static bool shares_data_disk(const struct config *c)
@@ -307,6 +327,7 @@ static void on_look(uv_timer_t *timer)
     if (!a->busy) look(a, &s);
     const bool more = !a->busy && !a->file.ended && a->next != 0 && a->next <= s.applied;
     if (!more) report_gap(a);
+    if (!more) read_mark(a);
     uv_timer_start(timer, on_look, more ? AGAIN_MS : LOOK_MS, 0);
 }
 
@@ -378,6 +399,6 @@ void archive_close(struct archive *a)
 
 void archive_fini(struct archive *a)
 {
-    CHECK(!a->busy);
+    CHECK(!a->busy && !a->reads_mark);
     file_clear(&a->file);
 }

@@ -43,6 +43,9 @@ struct archive {
     /* The result of the thread's last successful directory scan. */
     struct archived_survey found;
 
+    uv_fs_t mark; /* reads ARCHIVED_UPLOAD_MARK */
+    bool reads_mark;
+
     uv_work_t work;
     bool busy;
     struct {                     /* only the worker thread uses this while `busy` is true */

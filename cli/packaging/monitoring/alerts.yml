@@ -210,6 +210,14 @@ groups:
           summary: "{{ $labels.instance }} cannot write to its archive directory."
           description: Run `tidelock doctor`, and check the archive's mount and free space.
           runbook_url: docs/operations/alerts.md#tidelockarchiveisfailing
+      - alert: TidelockArchiveIsNotUploaded
+        expr: tidelock_archive_upload_failing == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The archive of {{ $labels.instance }} does not reach the off-site location."
+          description: Read the log of tidelock-upload, and fix the error.
+          runbook_url: docs/operations/alerts.md#tidelockarchiveisnotuploaded
       - alert: TidelockArchiveHasGap
         expr: tidelock_archive_gap == 1
         for: 5m

@@ -160,6 +160,8 @@
       "Age of the oldest change that is not archived yet. Absent without an archive.")     \
     M(GAUGE, archive_failing, "",                                                          \
       "1 if this server cannot write to its archive. Absent without an archive.")          \
+    M(GAUGE, archive_upload_failing, "",                                                   \
+      "1 if this server's archive is not being uploaded, although the backups are.")       \
     M(GAUGE, archive_gap, "",                                                              \
       "1 if the archive lacks a change that was made since the latest scheduled backup. "  \
       "No restore can cross the gap.")                                                     \

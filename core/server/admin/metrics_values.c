@@ -273,6 +273,7 @@ static void put_archive(struct metrics_out *o, const struct admin *a)
     const struct server_facts facts = own_facts(a->service);
 
     if (o->metric == METRIC_archive_failing) put(o, facts.archive_error[0] != '\0');
+    else if (o->metric == METRIC_archive_upload_failing) put(o, facts.upload_failing);
     else if (o->metric == METRIC_archive_gap) put(o, facts.archive_gap);
     else metrics_put(o, (double) facts.archive_delay_ms / 1000, NULL);
 }
@@ -527,6 +528,7 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put(o, own_facts(a->service).disk_low);
     case METRIC_archive_delay_seconds:
     case METRIC_archive_failing:
+    case METRIC_archive_upload_failing:
     case METRIC_archive_gap:
         return put_archive(o, a);
     case METRIC_reboot_unsafe:

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 #include "core/access/suspension.h"
 #include "core/base/errors.h"
@@ -33,7 +34,7 @@ static enum enforcement enforcement_of(enum access_mode mode)
     return mode == ACCESS_WATCH ? ENFORCEMENT_PERMISSIVE : ENFORCEMENT_OPEN;
 }
 
-static void add_archive(const struct service *s, struct server_facts *f)
+static void add_archive(const struct service *s, struct server_facts *f, bool has_offsite)
 {
     if (s->config->archive[0] == '\0') return;
     if (counters.archive_error != 0) {
@@ -41,6 +42,8 @@ static void add_archive(const struct service *s, struct server_facts *f)
                  strerror(counters.archive_error));
     }
     f->archive_gap = counters.archive_gap;
+    f->upload_failing =
+        has_offsite && time(NULL) - counters.archive_uploaded_s > CHECK_ARCHIVE_DELAY_S;
     if (counters.archive_since_ms != 0)
         f->archive_delay_ms = uv_now(s->loop) - counters.archive_since_ms;
 }
@@ -103,7 +106,7 @@ struct server_facts own_facts(const struct service *s)
                           suspension_is_active(driver_view(s->driver)),
     };
 
-    add_archive(s, &f);
+    add_archive(s, &f, backup.has_offsite);
     add_timers(s, &f);
     boot_check_read(&f, current_revisions(s));
     return f;

@@ -51,6 +51,7 @@ struct counters {
     uint64_t archive_since_ms;
     /* The errno of the last attempt to write to the archive, or 0 if it succeeded. */
     int archive_error;
+    int64_t archive_uploaded_s; /* the time of ARCHIVED_UPLOAD_MARK; 0 if it is missing */
     bool archive_gap; /* the archive lacks slots after the last scheduled backup */
 };
 

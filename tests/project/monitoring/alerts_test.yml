@@ -195,11 +195,12 @@ tests:
           - exp_labels: { severity: ticket, job: failed }
             exp_annotations: { summary: "The last 2 scheduled backups of failed have failed or did not run." }
 
-  - name: a failed rehearsal and a nearly full disk
+  - name: a failed rehearsal, failing uploads and a nearly full disk
     interval: 1m
     input_series:
       - { series: 'tidelock_backup_rehearsal_failed{job="failed", instance="a"}', values: "1x100" }
       - { series: 'tidelock_backup_rehearsal_failed{job="repaired", instance="b"}', values: "1x60 0x40" }
+      - { series: 'tidelock_archive_upload_failing{job="failed", instance="a"}', values: "1x100" }
       - { series: 'tidelock_disk_low{job="failed", instance="a"}', values: "1x100" }
     alert_rule_test:
       - eval_time: 95m
@@ -207,6 +208,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: failed }
             exp_annotations: { summary: "The off-site copy of failed cannot be restored." }
+      - eval_time: 95m
+        alertname: TidelockArchiveIsNotUploaded
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: failed, instance: a }
+            exp_annotations: { summary: "The archive of a does not reach the off-site location." }
       - eval_time: 95m
         alertname: TidelockDiskFillsUp
         exp_alerts:

@@ -255,20 +255,21 @@ static void what_a_reboot_would_break_is_reported_and_reaches_other_servers(void
     buf_fini(&out);
 }
 
-static void a_low_disk_an_outdated_bundle_and_a_failed_rehearsal_reach_other_servers(void)
+static void the_warnings_of_a_deployed_host_reach_other_servers(void)
 {
-    static const char *const checks[] = { "disk", "bundle", "rehearsal" };
+    static const char *const checks[] = { "disk", "bundle", "rehearsal", "upload" };
 
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < 4; i++) {
         struct buf out = { 0 };
 
         make_healthy();
         servers[0].disk_low = i == 0;
         servers[0].bundle_outdated = i == 1;
         servers[0].rehearsal_failed = i == 2;
+        servers[0].upload_failing = i == 3;
         server_facts_put(&out, &servers[0]);
         OK(server_facts_read(buf_bytes(&out), &servers[0]));
-        for (size_t n = 0; n < 3; n++)
+        for (size_t n = 0; n < 4; n++)
             IS(level_of(checks[n]), n == i ? FINDING_WARN : NONE);
         buf_fini(&out);
     }
@@ -300,7 +301,7 @@ int main(void)
     TEST(damaged_facts_are_rejected_or_can_be_checked);
     TEST(skipped_and_suspended_background_work_reach_other_servers);
     TEST(what_a_reboot_would_break_is_reported_and_reaches_other_servers);
-    TEST(a_low_disk_an_outdated_bundle_and_a_failed_rehearsal_reach_other_servers);
+    TEST(the_warnings_of_a_deployed_host_reach_other_servers);
     TEST(only_a_later_revision_of_the_same_host_outdates_a_bundle);
     return tap_done();
 }

@@ -112,6 +112,14 @@ int uv_queue_work(uv_loop_t *loop, uv_work_t *request, uv_work_cb work,
     return 0;
 }
 
+int uv_fs_stat(uv_loop_t *loop, uv_fs_t *request, const char *path, uv_fs_cb done)
+{
+    OK(loop == NULL && strstr(path, ARCHIVED_UPLOAD_MARK) != NULL);
+    request->result = UV_ENOENT;
+    done(request);
+    return 0;
+}
+
 static void run_work(void)
 {
     const uv_work_cb work = fake.work;

@@ -399,7 +399,7 @@ static void put_failing_timers(const struct conn *c, struct buf *out)
     put_list(out, "failing_timers", &list);
 }
 
-enum { HEALTH_FIELDS = 21 };
+enum { HEALTH_FIELDS = 22 };
 
 static bool has_migrations(const struct service *s)
 {
@@ -439,6 +439,7 @@ static void put_health(const struct conn *c, struct buf *out)
     put_uint(out, "backup_period_s", facts.backup_period_s);
     put_uint(out, "backup_failures", facts.backup_failures);
     put_bool(out, "rehearsal_failed", facts.rehearsal_failed);
+    put_bool(out, "upload_failing", facts.upload_failing);
     put_bool(out, "disk_low", facts.disk_low);
     put_bool(out, "bundle_outdated", facts.bundle_outdated);
     put_bool(out, "keys_suspended", facts.keys_suspended);
