@@ -23,7 +23,7 @@ static const struct command conditions[] = {
 };
 enum { CONDITIONS = sizeof conditions / sizeof conditions[0] };
 
-static const char *const names[] = { "check", "absent", "create", "set", "put",  "delete",
+static const char *const names[] = { "check", "absent", "create", "set",  "put", "delete",
                                      "touch", "copy",   "get",    "stat", NULL };
 
 struct txn_ops {
@@ -149,11 +149,12 @@ static int unknown(const struct txn_ops *t, const char *name)
     struct suggest near = suggest_of(name);
 
     for (const char *const *n = names; *n != NULL; n++) suggest_try(&near, *n);
-    return report_usage(t->o->command,
-                        "operation %u: unknown operation '%s'%s%s%s; valid operations are "
-                        "check, absent, create, set, put, delete, touch, copy, get and stat",
-                        t->count + 1, name, near.word == NULL ? "" : " (did you mean ",
-                        near.word == NULL ? "" : near.word, near.word == NULL ? "" : "?)");
+    return report_usage(
+        t->o->command,
+        "operation %u: unknown operation '%s'%s%s%s; valid operations are "
+        "check, absent, create, set, put, delete, touch, copy, get and stat",
+        t->count + 1, name, near.word == NULL ? "" : " (did you mean ",
+        near.word == NULL ? "" : near.word, near.word == NULL ? "" : "?)");
 }
 
 /* Rejects flags that apply to the whole transaction instead of one operation. */

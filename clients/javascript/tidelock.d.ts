@@ -320,7 +320,10 @@ export class Client extends EventEmitter {
   create (path: string, data?: Data | null, options?: CreateOptions): Promise<string>
   /** Resolves to the new version. */
   set (path: string, data: Data | null, options?: VersionOptions): Promise<number>
-  /** Creates a node with its parents, or replaces its data. With `ttl_ms`, an existing node must have that TTL. Resolves to the new version. */
+  /**
+   * Creates a node with its parents, or replaces its data, and resolves to the new version. With `ttl_ms`, an existing
+   * node must have that TTL.
+   */
   put (path: string, data: Data | null, options?: WriteOptions & Pick<CreateOptions, 'ttl_ms'>): Promise<number>
   /** Deletes a node that has no children. */
   delete (path: string, options?: VersionOptions): Promise<void>

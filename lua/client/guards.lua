@@ -195,7 +195,8 @@ local function check_guards(raw, options)
   return held and options, err
 end
 
-for name, options_at in pairs { set = 4, put = 4, create = 4, call = 4, copy = 4, delete = 3, touch = 3, delete_tree = 3 } do
+for name, options_at in pairs { set = 4, put = 4, create = 4, call = 4, copy = 4,
+                                delete = 3, touch = 3, delete_tree = 3 } do
   client[name] = native.filter_options(client[name], options_at, add_guards)
   native.starts[name] = native.starts[name] and native.filter_options(native.starts[name], options_at, add_guards)
 end

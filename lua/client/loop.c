@@ -460,18 +460,12 @@ void loop_setup(lua_State *L, int native)
         { "cancel", loop_cancel },       { NULL, NULL },
     };
     static const luaL_Reg starts[] = {
-        { "get", loop_get },
-        { "stat", loop_stat },
-        { "set", loop_set },
-        { "put", loop_put },
-        { "create", loop_create },
-        { "delete", loop_delete },
-        { "children", loop_children },
-        { "call", loop_call },
-        { "query", loop_query },
-        { "request_grant", loop_request_grant },
-        { "sleep", loop_sleep },
-        { NULL, NULL },
+        { "get", loop_get },           { "stat", loop_stat },
+        { "set", loop_set },           { "put", loop_put },
+        { "create", loop_create },     { "delete", loop_delete },
+        { "children", loop_children }, { "call", loop_call },
+        { "query", loop_query },       { "request_grant", loop_request_grant },
+        { "sleep", loop_sleep },       { NULL, NULL },
     };
 
     lua_pushvalue(L, native);

@@ -74,7 +74,8 @@ static const struct kind *kind_of(lua_State *L, int op, lua_Integer number)
         return &KINDS[i];
     }
     refuse(L, number,
-           "must begin with the name of an operation: create, set, put, delete, check, absent, "
+           "must begin with the name of an operation: create, set, put, delete, check, "
+           "absent, "
            "guard, alive, get, stat, touch, delete_tree or copy");
 }
 

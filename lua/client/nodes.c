@@ -97,7 +97,8 @@ static int client_put(lua_State *L)
     const tl_guard *guarded = option_guard(L, 4, &guard);
     tl_client *tl = ask_begin(L, 4);
     const int code = ask_end(
-        L, tl == NULL ? TL_CLOSED : tl_put(tl, path, data.ptr, data.len, ttl_ms, guarded, &stat));
+        L, tl == NULL ? TL_CLOSED
+                      : tl_put(tl, path, data.ptr, data.len, ttl_ms, guarded, &stat));
 
     if (code != 0) return fail(L, code);
     push_stat(L, &stat);
@@ -351,12 +352,19 @@ static int client_quota(lua_State *L)
 }
 
 const luaL_Reg NODE_METHODS[] = {
-    { "get", client_get },       { "set", client_set },
-    { "create", client_create }, { "delete", client_delete },
-    { "stat", client_stat },     { "children", client_children },
+    { "get", client_get },
+    { "set", client_set },
+    { "create", client_create },
+    { "delete", client_delete },
+    { "stat", client_stat },
+    { "children", client_children },
     { "put", client_put },
-    { "touch", client_touch },   { "delete_tree", client_delete_tree },
-    { "copy", client_copy },     { "tree", client_tree },
-    { "multi", client_multi },   { "put_recipes", client_put_recipes },
-    { "quota", client_quota },   { NULL, NULL },
+    { "touch", client_touch },
+    { "delete_tree", client_delete_tree },
+    { "copy", client_copy },
+    { "tree", client_tree },
+    { "multi", client_multi },
+    { "put_recipes", client_put_recipes },
+    { "quota", client_quota },
+    { NULL, NULL },
 };

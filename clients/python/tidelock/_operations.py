@@ -207,7 +207,8 @@ def set_data(path: str, data: Data, version: int, guard: Guards,
 def put(path: str, data: Data, ttl_ms: Optional[int], guard: Guards,
         timeout: Optional[float]) -> Operation[int]:
     options = {} if ttl_ms is None else {"ttl_ms": ttl_ms}
-    version: int = (yield write_request("put", (path, data), options, guard, timeout))["stat"]["version"]
+    done = yield write_request("put", (path, data), options, guard, timeout)
+    version: int = done["stat"]["version"]
     return version
 
 

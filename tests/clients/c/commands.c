@@ -350,8 +350,9 @@ static int run_put(struct command *m)
 {
     tl_stat stat = { 0 };
     tl_guard guard;
-    const int code = tl_put(client, text(m, 0), text(m, 1), length(m, 1),
-                            (uint64_t) number_of(m->args[2], 0), guard_of(text(m, 3), &guard), &stat);
+    const int code =
+        tl_put(client, text(m, 0), text(m, 1), length(m, 1),
+               (uint64_t) number_of(m->args[2], 0), guard_of(text(m, 3), &guard), &stat);
 
     return put_number(m, code, stat.version);
 }

@@ -21,7 +21,8 @@ def put_creates_or_replaces_a_node(s: Context) -> None:
     """Send the method `put`, with the client's prefix and guards, and return the new version."""
     s.connect(prefix=s.path)
     s.driver.do("lock", "/lock", None)
-    same([s.driver.do("put", "/a/b", data, 0, "view:/lock") for data in (b"1", b"2")], [0, 1], "the versions")
+    for version, data in enumerate((b"1", b"2")):
+        same(s.driver.do("put", "/a/b", data, 0, "view:/lock"), version, "the version")
     same(s.other.insist("get", s.at("a/b"))["data"], b"2", "the data")
     s.driver.fails("node_exists", "put", "/a/b", b"3", 600000, None)
     s.driver.do("release", "/lock")

@@ -21,7 +21,8 @@ def a_put_creates_a_node_with_its_parents_and_then_replaces_its_data():
     client.call("create", "/a/b/c/child", None)
     second = client.call("put", "/a/b/c", b"2")
     same((first["created"], second["created"], data("/a/b/c")), (True, False, b"2"))
-    same([second["stat"][field] for field in ("czxid", "version", "numChildren")], [first["zxid"], 1, 1])
+    same([second["stat"][field] for field in ("czxid", "version", "numChildren")],
+         [first["zxid"], 1, 1])
 
 
 @rule
@@ -29,12 +30,14 @@ def of_concurrent_puts_one_creates_and_none_fails():
     connections = [cluster.connect(node, timeout=60) for node in (1, 2, 3)]
     sent = [(c, c.send("put", "/race/node", b"x")) for _ in range(20) for c in connections]
     results = [c.answer(number) for c, number in sent]
-    same(sorted((r["stat"]["version"], r["created"]) for r in results), [(i, i == 0) for i in range(60)])
+    same(sorted((r["stat"]["version"], r["created"]) for r in results),
+         [(i, i == 0) for i in range(60)])
 
 
 @rule
 def a_put_with_a_ttl_never_replaces_a_node_that_lives_differently():
-    same([client.call("put", "/beat", b"", ttl_ms=HOUR)["created"] for _ in range(2)], [True, False])
+    for created in True, False:
+        same(client.call("put", "/beat", b"", ttl_ms=HOUR)["created"], created)
     same(client.call("put", "/beat", b"kept")["stat"]["ttl"], HOUR)
     client.call("put", "/lasting", b"kept")
     for path in "/beat", "/lasting":
@@ -52,9 +55,12 @@ def an_ephemeral_node_keeps_its_owner():
 
 @rule
 def in_a_transaction_a_put_sees_the_earlier_operations_and_fails_with_the_later_ones():
-    ops = [["put", "/t/x", b"1"], ["put", "/t/x", b"2"], ["delete", "/t/x"], ["put", "/t/x", b"3", {"ttl_ms": HOUR}]]
-    same([r["kind"] for r in client.call("multi", ops)["results"]], ["create", "set", "delete", "create"])
-    same(refusal(client, "multi", [["put", "/t/x", b"4"], ["put", "/t/y", b""], ["check", "/none"]]), "no_node")
+    ops = [["put", "/t/x", b"1"], ["put", "/t/x", b"2"], ["delete", "/t/x"],
+           ["put", "/t/x", b"3", {"ttl_ms": HOUR}]]
+    same([r["kind"] for r in client.call("multi", ops)["results"]],
+         ["create", "set", "delete", "create"])
+    ops = [["put", "/t/x", b"4"], ["put", "/t/y", b""], ["check", "/none"]]
+    same(refusal(client, "multi", ops), "no_node")
     same((data("/t/x"), refusal(client, "get", "/t/y")), (b"3", "no_node"))
 
 

@@ -1,10 +1,11 @@
-"""upgrade_put.py -- create-or-replace in a cluster that still has servers of the previous release."""
+"""upgrade_put.py -- create-or-replace beside servers of the previous release."""
 import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
-from tidelock import Connection, Refused, Session, begin, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import (Connection, Refused, Session, begin, refusal, rule, run,  # noqa: E402
+                      same, wait_for)
 
 begin(300)
 OLD = released()
