@@ -19,7 +19,7 @@
 #define FLAG    JSON({"type":"boolean"})
 #define NUMBER  JSON({"type":"integer","format":"int64"})
 #define ANY     JSON({"nullable":true})
-#define DATA    "{\"nullable\":true," OPENAPI_DATA_FORMS "}"
+#define DATA    JSON({"nullable":true,"description":"Text, or an object with the field `base64`."})
 #define RAW     JSON("application/octet-stream":{"schema":{"type":"string","format":"binary"}})
 #define REF(name)           "{\"$ref\":\"#/components/schemas/" #name "\"}"
 #define LIST(of)            "{\"type\":\"array\",\"items\":" of "}"
@@ -30,9 +30,7 @@
 #define LEASE_FIELDS        FIRST(lease, TEXT) AND(token, TEXT) AND(ttl_ms, NUMBER)
 
 static const char SCHEMAS[] =
-    FIRST(Binary, JSON({"type":"object","required":["base64"],
-                        "properties":{"base64":{"type":"string","format":"byte"}}}))
-    AND(Stat, OBJECT(FIRST(czxid, TEXT) AND(mzxid, TEXT) AND(pzxid, TEXT) AND(ctime, NUMBER)
+    FIRST(Stat, OBJECT(FIRST(czxid, TEXT) AND(mzxid, TEXT) AND(pzxid, TEXT) AND(ctime, NUMBER)
         AND(mtime, NUMBER) AND(version, NUMBER) AND(cversion, NUMBER) AND(aversion, NUMBER)
         AND(ephemeralOwner, TEXT) AND(dataLength, NUMBER) AND(numChildren, NUMBER)
         AND(ttl, NUMBER) AND(container, FLAG)))

@@ -22,7 +22,6 @@ static const struct kind {
     { "map", JSON("type":"object"), NULL, NULL },
     { "record", JSON("type":"object"), NULL, NULL },
 };
-static const struct kind BYTES_IN_RESULT = { "bytes", OPENAPI_DATA_FORMS, NULL, NULL };
 /* clang-format on */
 
 struct type {
@@ -145,7 +144,8 @@ static void put_type(struct buf *out, const msgpack_object *declared, bool is_re
     struct type t = type_of(declared);
     const msgpack_object *min = rpc_member(t.options, "min");
 
-    if (is_result && is(t, "bytes")) t.kind = &BYTES_IN_RESULT;
+    /* A string or {"base64": ...}. Generated clients lose the string of such a `oneOf`. */
+    if (is_result && is(t, "bytes")) t.kind = &KINDS[0];
     buf_printf(out, "{%s", t.kind->members);
     if (t.is_optional && !is(t, "any")) buf_put_text(out, ",\"nullable\":true");
     openapi_put_text(out, "description", rpc_bytes(rpc_member(t.options, "doc")));

@@ -7,10 +7,6 @@
 
 #define JSON(...) #__VA_ARGS__ /* a string literal without escaped quotes */
 
-/* A response has binary data in Base64. */
-#define OPENAPI_DATA_FORMS                                                                 \
-    JSON("oneOf" : [ { "type" : "string" }, { "$ref" : "#/components/schemas/Binary" } ])
-
 /* Both take a function's declaration, which is false if the function has none. */
 void openapi_put_arguments(struct buf *out, const msgpack_object *function);
 void openapi_put_result(struct buf *out, const msgpack_object *function);
