@@ -72,12 +72,12 @@ static const struct {
     { WANT_CREATE, "create", "/a/new", NULL, 0 },
     { WANT_CREATE_AS, "create", "/a/new", NULL, 0 },
     { WANT_SET, "write", "/a/one", NULL, 0 },
-    { WANT_PUT, "create", "/a/new", NULL, 0 },
-    { WANT_PUT, "write", "/a/one", NULL, 0 },
     { WANT_TOUCH, "write", "/a/one", NULL, 0 },
     { WANT_DELETE, "delete", "/a/one", NULL, 0 },
     { WANT_DELETE_TREE, "delete", "/a/two", NULL, 0 },
     { WANT_COPY, "read create", "/a/two", "/a/copy", 0 },
+    { WANT_PUT, "create", "/a/new", NULL, 0 },
+    { WANT_PUT, "write", "/a/one", NULL, 0 },
     { WANT_QUOTA, "admin", "/a", NULL, 0 },
 };
 
