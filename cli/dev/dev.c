@@ -283,7 +283,7 @@ static int secure(const struct options *o)
     if (!options_given(o, FLAG_SECURE)) return 0;
     const int status = add_secure_flags(o);
 
-    return status != 0 ? status : cert_make(o, state.dir, "dev", NULL);
+    return status != 0 ? status : cert_make(o, state.dir, "dev", "localhost,127.0.0.1");
 }
 
 /* New server flags replace the saved ones, except those that --secure added. */
