@@ -456,6 +456,19 @@ static bool has_room_for_key(struct resolver *r, const struct asker *a)
            share_has_room(r->shares, u, SHARE_SESSIONS, u->used[SHARE_SESSIONS]);
 }
 
+/* A claim needs no permission or quota, so only the number of sessions limits these nodes. */
+static bool owns_nodes(struct resolver *r, uint64_t session)
+{
+    struct buf prefix = { 0 }, key = { 0 };
+
+    node_owner_prefix(&prefix, session);
+    const bool owns = kv_next(&r->pending.view, buf_bytes(&prefix), &key);
+
+    buf_fini(&prefix);
+    buf_fini(&key);
+    return owns;
+}
+
 static void claim_new(struct resolver *r, const struct asker *a, const struct session *own,
                       struct bytes path, struct bytes request)
 {
@@ -502,8 +515,8 @@ static void claim(struct resolver *r, const struct asker *a, struct bytes digest
     struct session own;
     struct node n;
 
-    if (!session_read(&r->pending.view, a->session, &own)) {
-        refuse(r, a, ERR_BAD_PARAMS, "a claim needs a session");
+    if (!session_read(&r->pending.view, a->session, &own) || owns_nodes(r, own.id)) {
+        refuse(r, a, ERR_BAD_PARAMS, "a claim needs a session that owns no node");
         return;
     }
     buf_printf(&l->path, TREE_REQUEST_KEYS "/%.*s.", REQUEST_DIGEST_DIGITS,

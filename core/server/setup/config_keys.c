@@ -70,8 +70,8 @@ static const struct config_key keys[] = {
                                    "addition to their names and sizes. Default: no",
       AT(admin_data) },
     { "http-api", CONFIG_PARSED,
-      "Who may use the HTTP API on the admin port: `all`, or nobody (`off`). `auto` means all "
-      "with `access = closed`, and otherwise only this machine. Default: auto",
+      "Who may use the HTTP API on the admin port: `all`, or nobody (`off`). `auto` means this "
+      "machine, and with `access = closed` also authenticated users. Default: auto",
       .set = config_set_http_api, .expected = "auto, all or off" },
     { "zookeeper", CONFIG_PARSED,
       "Address on which to listen for ZooKeeper clients, usually with port 2181. "

@@ -5,7 +5,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from http_api import Http, admin_addresses  # noqa: E402
-from tidelock import Cluster, begin, rule, run, same, wait_for, wait_reads  # noqa: E402
+from tidelock import (Cluster, Session, begin, refusal, rule, run, same,  # noqa: E402
+                      wait_for, wait_reads)
 
 begin(120)
 cluster = Cluster(3)
@@ -28,8 +29,8 @@ def a_lock_has_one_holder_and_its_lease_fences_writes():
     lease = held["lease"]
     same(b.ok("GET", "/v1/locks/one")["token"], held["token"])
     for wait in ("0s", "100ms"):
-        refusal = b.ask("POST", "/v1/locks/one?wait=" + wait)
-        same((refusal.outcome(), refusal.json()["reason"]), ("409 timeout", "held"))
+        refused = b.ask("POST", "/v1/locks/one?wait=" + wait)
+        same((refused.outcome(), refused.json()["reason"]), ("409 timeout", "held"))
     c.ok("PUT", "/v1/nodes/fenced", "mine", Tidelock_Lease=lease)
     same(b.ok("POST", "/v1/leases/%s/renew" % lease), held)
     forged = lease[:-1] + "01"[lease[-1] == "0"]
@@ -40,7 +41,7 @@ def a_lock_has_one_holder_and_its_lease_fences_writes():
                         ("POST", "/v1/transaction", {"ops": [["set", "/fenced", "late"]]}),
                         ("POST", "/v1/call/counter.add", {"path": "/fenced-count"})]:
             same(c.ask(*request, Tidelock_Lease=lease).outcome(), "409 guard_failed", request)
-        same(c.ask("PUT", "/v1/nodes/fenced", "late", Tidelock_Lease=lease, If_Match="*").status, 409)
+        same(c.ask("PUT", "/v1/nodes/fenced", "", Tidelock_Lease=lease, If_Match="*").status, 409)
         same(b.ask("POST", "/v1/leases/%s/renew" % lease).outcome(), "409 guard_failed")
     same(a.ok("GET", "/v1/nodes/fenced"), b"mine")
 
@@ -69,6 +70,18 @@ def a_call_returns_a_lease_exactly_if_it_leaves_a_grant():
          "409 timeout")
     same(b.ok("DELETE", "/v1/leases/" + held["lease"]), {"released": True})
     same(c.ok("POST", "/v1/query/lock.holder", {"path": "/called/long"})["value"], None)
+
+
+@rule
+def a_queue_item_is_claimed_and_finished_under_its_lease():
+    a.send("POST", "/v1/call/queue.claim?ttl=10m&wait=50s", {"path": "/jobs"})
+    b.ok("POST", "/v1/call/queue.add", {"path": "/jobs", "value": {"base64": "/w=="}})
+    claimed = a.receive().json()
+    same(claimed["value"]["value"], {"base64": "/w=="})
+    c.ok("POST", "/v1/call/queue.done", claimed["value"], Tidelock_Lease=claimed["lease"])
+    c.ok("DELETE", "/v1/leases/" + claimed["lease"])
+    same(a.ask("POST", "/v1/call/queue.claim?wait=0s", {"path": "/jobs"}).outcome(), "409 timeout")
+    assert "lease" in a.ok("POST", "/v1/call/registry.join", {"path": "/web", "id": "one"})
 
 
 @rule
@@ -109,6 +122,31 @@ def a_poll_keeps_its_place_at_another_server():
     same(first["token"], a.ok("GET", "/v1/locks/line")["token"])
     a.ok("DELETE", "/v1/leases/" + first["lease"])
     assert int(until_done(b, url, "second").json()["token"]) > int(first["token"])
+
+
+@rule
+def a_grant_that_cannot_become_a_lease_is_released():
+    args = {"path": "/short", "max_hold": 600000}
+    same(a.ask("POST", "/v1/call/lock.acquire?ttl=1h", args, Idempotency_Key="short").outcome(),
+         "409 refused")
+    b.ok("POST", "/v1/locks/short?wait=50s")
+
+
+@rule
+def a_ttl_does_not_shorten_the_key_of_a_call_that_acquires_nothing():
+    request = ("POST", "/v1/call/counter.add?ttl=1s", {"path": "/kept"})
+    first = a.ok(*request, Idempotency_Key="kept")
+    a.ok("PUT", "/v1/nodes/timer?ttl=2s", "")
+    wait_for(lambda: a.ask("GET", "/v1/nodes/timer").status == 404, "the node expires")
+    same(b.ok(*request, Idempotency_Key="kept"), first)
+
+
+@rule
+def a_session_claims_one_key():
+    session = Session(cluster.addresses, 600000)
+    session.write("call", "_lease.claim", {"handle": "a" * 64})
+    same(refusal(session.connection, "call", "_lease.claim", {"handle": "b" * 64},
+                 session=session.id, seq=2), "bad_params")
 
 
 @rule

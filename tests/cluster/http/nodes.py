@@ -150,6 +150,7 @@ def a_parameter_is_applied_or_the_request_is_rejected():
             ("400 bad_params", "POST", "/v1/locks/no?wait=51s", None, {}),
             ("400 bad_params", "POST", "/v1/call/counter.add", "{path: 1}", {}),
             ("400 bad_params", "POST", "/v1/transaction", ephemeral, {"Idempotency_Key": "e"}),
+            ("400 refused", "POST", "/v1/call/counter.add", {"pat": "/no"}, {}),
             ("400 bad_params", "GET", "/v1/watch", None, {}),
             ("400 bad_path", "GET", "/v1/watch?path=no", None, {}),
             ("404 no_recipe", "POST", "/v1/call/no.such", None, {}),
@@ -183,7 +184,8 @@ def no_web_page_reaches_an_open_server():
 def one_connection_serves_pipelined_requests_and_probes():
     def request(line, rest=b"\r\n"):
         return line + b" HTTP/1.1\r\nHost: localhost\r\n" + rest
-    got = a.raw(request(b"GET /livez") + request(b"PUT /v1/nodes/p", b"Content-Length: 4\r\n\r\nseen")
+    got = a.raw(request(b"GET /livez")
+                + request(b"PUT /v1/nodes/p", b"Content-Length: 4\r\n\r\nseen")
                 + request(b"GET /v1/nodes/p") + request(b"GET /livez")
                 + request(b"GET /v1/nodes/p", b"Connection: close\r\n\r\n"))
     same((got.count(b"HTTP/1.1 200 OK"), got.count(b"\r\n\r\nseen")), (5, 2))

@@ -60,6 +60,15 @@ def keys_get_429_and_leave_their_user_sessions():
 
 
 @rule
+def a_refused_path_fails_a_poll_that_has_missed_much_of_another():
+    cursor = proxy.ask("GET", "/v1/nodes/bob", **BOB).headers["Tidelock-Cursor"]
+    for _ in range(8):
+        proxy.ok("PUT", "/v1/nodes/bob/z", "x" * 300000, **BOB)
+    same(proxy.ask("GET", "/v1/watch?path=/bob/z&path=/ann&cursor=" + cursor, **BOB).status, 403)
+    assert 0 < len(proxy.ok("GET", "/v1/watch?path=/bob/z&cursor=" + cursor, **BOB)["events"]) < 8
+
+
+@rule
 def a_stream_ends_with_its_key():
     client = Http(proxy.address, cluster.tls, Accept="text/event-stream", **BOB)
     stream = client.send("GET", "/v1/watch?path=/shared").connection.getresponse()

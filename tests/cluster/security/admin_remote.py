@@ -97,6 +97,10 @@ def by_default_another_machine_gets_only_probes_and_metrics():
 @rule
 def another_machine_gets_the_api_of_a_closed_server_but_not_of_an_open_one():
     same(get(LOCAL, "/v1/nodes/", local_key)[0], 200)
+    with Connection("unix:%s/admin.sock" % os.path.abspath("local")) as root:
+        root.call("user.allow", "anybody", "read /")
+        same(get(LOCAL, "/v1/nodes/")[0], 401)
+        root.call("user.remove", "anybody")
     Server("--id", "1", "--data", os.path.abspath("open"), "--client", "127.0.0.1:7600", "--peer",
            "127.0.0.1:7601", "--admin", SERVER + ":7602", "--access", "open", "--admin-ui", "all")
     wait_reads("127.0.0.1:7600")

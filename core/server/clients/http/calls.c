@@ -1,6 +1,7 @@
 /* calls.c -- the routes for recipe functions, locks and leases. */
 #include <inttypes.h>
 
+#include "core/base/utf8.h"
 #include "core/json/json.h"
 #include "core/server/clients/http/handlers.h"
 #include "core/server/clients/http/writes.h"
@@ -35,18 +36,49 @@ static void on_value(struct exchange *x, msgpack_object *result)
     else exchange_reply(x, 200);
 }
 
+/* The inverse of json_put_bytes(), which writes this form only for data that is not UTF-8. */
+static bool put_binary(struct buf *out, const msgpack_object *o)
+{
+    struct buf data = { 0 };
+    const bool is_binary = route_read_base64(o, &data) && !utf8_is_text(buf_bytes(&data));
+
+    if (is_binary) pack_bin(out, buf_bytes(&data));
+    buf_fini(&data);
+    return is_binary;
+}
+
+static void put_argument(struct buf *out, const msgpack_object *o)
+{
+    if (o->type == MSGPACK_OBJECT_ARRAY) {
+        pack_array(out, o->via.array.size);
+        for (uint32_t i = 0; i < o->via.array.size; i++)
+            put_argument(out, &o->via.array.ptr[i]);
+    } else if (o->type != MSGPACK_OBJECT_MAP) {
+        pack_object(out, o);
+    } else if (!put_binary(out, o)) {
+        pack_map(out, o->via.map.size);
+        for (uint32_t i = 0; i < o->via.map.size; i++) {
+            pack_object(out, &o->via.map.ptr[i].key);
+            put_argument(out, &o->via.map.ptr[i].val);
+        }
+    }
+}
+
 /* False: the exchange has failed. */
 static bool put_function_and_arguments(struct exchange *x, struct buf *out)
 {
-    const char *why = "leases have their own routes, below /v1/leases/";
+    const char *why = NULL;
+    struct buf packed = { 0 };
 
     pack_str(out, without_slash(x));
-    if (!bytes_begin_with(x->variable, BYTES_LIT("/" LEASE_RECIPE ".")) &&
-        !bytes_begin_with(x->variable, BYTES_LIT("/" LEASE_RECIPE ":")) &&
-        json_to_msgpack(x->body.len > 0 ? x->body : BYTES_LIT("{}"), out, &why))
-        return true;
-    problem_bad_request(x, why);
-    return false;
+    if (bytes_begin_with(x->variable, BYTES_LIT("/" LEASE_RECIPE ".")) ||
+        bytes_begin_with(x->variable, BYTES_LIT("/" LEASE_RECIPE ":")))
+        why = "leases have their own routes, below /v1/leases/";
+    else if (json_to_msgpack(x->body.len > 0 ? x->body : BYTES_LIT("{}"), &packed, &why))
+        put_argument(out, exchange_unpack(x, buf_bytes(&packed)));
+    buf_fini(&packed);
+    if (why != NULL) problem_bad_request(x, why);
+    return why == NULL;
 }
 
 static void on_declaration(struct exchange *x, msgpack_object *result)
@@ -93,8 +125,8 @@ void route_call(struct exchange *x)
 {
     prepare_call(x, HTTP_WAIT_DEFAULT_MS, on_value);
     if (!put_function_and_arguments(x, &x->write.arguments)) return;
-    x->write.gives_grant = exchange_has(x, PARAM_TTL);
-    if (exchange_has(x, PARAM_KEY) && !x->write.gives_grant) query_declaration(x);
+    x->write.gives_grant = exchange_has(x, PARAM_TTL) && !exchange_has(x, PARAM_KEY);
+    if (exchange_has(x, PARAM_KEY)) query_declaration(x);
     else write_start(x);
 }
 

@@ -44,7 +44,7 @@ struct write_state { /* owned by writes.c, except for the first group */
     bool is_repeated;
 };
 
-struct watch_state { /* owned by watch.c */
+struct poll_state { /* owned by watch.c */
     struct buf paths;
     uint32_t count;
     uint64_t cursor;
@@ -84,7 +84,7 @@ struct exchange {
     void (*on_notification)(struct exchange *x, const struct rpc_message *m); /* optional */
     void (*on_deadline)(struct exchange *x); /* optional; runs once */
     struct write_state write;
-    struct watch_state watch;
+    struct poll_state watch;
     bool is_partial; /* of a listing */
     uint64_t listed_count, listed_zxid;
     struct buf listed_last;
@@ -143,6 +143,7 @@ void exchange_add_header(struct exchange *x, const char *format, ...)
 /* --- problem.c: errors as in RFC 9457 --- */
 
 int problem_status(int code);
+bool problem_has_recipe_code(const msgpack_object *error, const char *code);
 /* `why` may be NULL. */
 void problem_send(struct exchange *x, int status, int code, const char *why);
 void problem_send_native(struct exchange *x, int status, const msgpack_object *error);

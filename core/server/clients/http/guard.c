@@ -48,17 +48,20 @@ static bool is_on_this_machine(const struct conn *c)
 }
 
 /* G2. The mode of a Unix socket may be all that protects a server without a client port. */
+static const char *why_needs_user(const struct config *config, bool is_tcp, bool is_near)
+{
+    if (config->http_api == HTTP_API_ALL || !is_tcp) return NULL;
+    if (!address_given(&config->client))
+        return "this server takes clients only on a Unix socket: set http-api = all";
+    return is_near ? NULL
+                   : "without authentication, the HTTP API serves only the server's own "
+                     "machine: use a key and access = closed, or set http-api = all";
+}
+
 const char *guard_why_unavailable(const struct config *config, bool is_tcp, bool is_near)
 {
     if (config->http_api == HTTP_API_OFF) return "this server has http-api = off";
-    if (config->http_api == HTTP_API_ALL || config->access == ACCESS_CLOSED || !is_tcp)
-        return NULL;
-    if (!address_given(&config->client))
-        return "this server takes clients only on a Unix socket: set http-api = all";
-    return is_near
-               ? NULL
-               : "this server does not require authentication, so its HTTP API serves only "
-                 "its own machine: set access = closed, or http-api = all";
+    return config->access == ACCESS_CLOSED ? NULL : why_needs_user(config, is_tcp, is_near);
 }
 
 /* Browsers send Origin with every write, and Sec-Fetch-Site also for images and scripts. */
@@ -88,6 +91,7 @@ static bool reject(struct exchange *x, int status, int code, const char *why)
 /* G3 */
 static bool authenticate(struct exchange *x, const struct http_request *r)
 {
+    const struct conn *c = x->conn;
     uint8_t decoded[HTTP_SECRET_BYTES_MAX];
     const char *why;
     const int code = auth_hello(x->conn, http_secret(r, decoded), &why);
@@ -96,7 +100,13 @@ static bool authenticate(struct exchange *x, const struct http_request *r)
     if (code == ERR_PENDING || x->state == EXCHANGE_IDLE) return false;
     if (code == ERR_TLS_REQUIRED && why == NULL) why = "this server requires https://";
     if (code != 0) return reject(x, problem_status(code), code, why);
-    if (!auth_is_unauthenticated(x->conn)) return true;
+    if (!auth_is_unauthenticated(c)) {
+        why = c->who.key != PRINCIPAL_ANYBODY
+                  ? NULL
+                  : why_needs_user(c->service->config, c->stream.type == UV_TCP,
+                                   is_on_this_machine(c));
+        return why == NULL || reject(x, 401, ERR_NOT_PERMITTED, why);
+    }
     return reject(x, 401, ERR_NOT_PERMITTED,
                   tls_accept_has_certificate(&x->conn->tls_accept)
                       ? auth_why_unauthenticated(x->conn)

@@ -1,8 +1,9 @@
 /* guard.h -- decides whether an HTTP request may be served, and as which user.
  *
  * Invariants: G1 a web page of another origin can neither read nor write, also not after DNS
- * rebinding. G2 by default, a server that is not closed serves only clients that could also reach
- * its native port. G3 each request has its own credentials, because a proxy shares connections. */
+ * rebinding. G2 by default, another machine is served only as an authenticated user, because the admin
+ * port may be open to more machines than the native port.
+ * G3 each request has its own credentials, because a proxy shares connections. */
 #ifndef CORE_SERVER_CLIENTS_HTTP_GUARD_H
 #define CORE_SERVER_CLIENTS_HTTP_GUARD_H
 

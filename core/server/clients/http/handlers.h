@@ -15,6 +15,8 @@ void route_put_read_options(const struct exchange *x, struct buf *out, uint32_t 
 void route_put_node(struct exchange *x);
 void route_delete_node(struct exchange *x);
 void route_transact(struct exchange *x);
+/* Decodes {"base64": TEXT} into the empty `data`. False for any other value. */
+bool route_read_base64(const msgpack_object *o, struct buf *data);
 
 /* calls.c */
 void route_call(struct exchange *x);

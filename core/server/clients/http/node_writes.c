@@ -86,21 +86,30 @@ static bool begin_ops(struct exchange *x)
 void route_put_node(struct exchange *x)
 {
     const bool creates = exchange_has(x, PARAM_IF_NONE_MATCH),
-               replaces = exchange_has(x, PARAM_IF_MATCH);
+               replaces = exchange_has(x, PARAM_IF_MATCH),
+               expires = exchange_has(x, PARAM_TTL);
 
     if (creates && (replaces || !http_is_word(x->params[PARAM_IF_NONE_MATCH], "*"))) {
         problem_bad_request(x, "If-None-Match must be `*` in a PUT, and excludes If-Match");
         return;
     }
+    if (replaces && expires) {
+        problem_bad_request(x, "`ttl` excludes If-Match: a node keeps its time to live");
+        return;
+    }
     if (!begin_ops(x)) return;
     struct buf *out =
-        creates ? begin_op(x, "create", 2) : begin_op(x, replaces ? "set" : "put", 1);
+        replaces ? begin_op(x, "set", 1) : begin_op(x, creates ? "create" : "put", 2);
 
     pack_bin(out, x->body);
+    if (!replaces) pack_map(out, (uint32_t) creates + expires);
     if (creates) {
-        pack_map(out, 1);
         pack_cstr(out, "parents");
         pack_bool(out, true);
+    }
+    if (expires) {
+        pack_cstr(out, "ttl_ms");
+        pack_uint(out, x->numbers[PARAM_TTL]);
     }
     start_multi(x, on_node_written);
 }
@@ -127,12 +136,19 @@ static void on_transacted(struct exchange *x, msgpack_object *result)
     exchange_reply_json(x, result);
 }
 
-static bool put_base64(struct buf *out, struct bytes text)
+bool route_read_base64(const msgpack_object *o, struct buf *data)
+{
+    const struct bytes text = rpc_bytes(rpc_member(o, "base64"));
+
+    if (text.ptr == NULL || o->via.map.size != 1) return false;
+    buf_reserve(data, text.len + 1);
+    return base64_read(text, data->ptr, &data->len);
+}
+
+static bool put_base64(struct buf *out, const msgpack_object *o)
 {
     struct buf data = { 0 };
-
-    buf_reserve(&data, text.len + 1);
-    const bool is_valid = text.ptr != NULL && base64_read(text, data.ptr, &data.len);
+    const bool is_valid = route_read_base64(o, &data);
 
     if (is_valid) pack_bin(out, buf_bytes(&data));
     buf_fini(&data);
@@ -148,13 +164,13 @@ static const char *put_op(struct buf *out, const msgpack_object_array *op)
 
     pack_array(out, op->size);
     for (uint32_t i = 0; i < op->size; i++) {
-        const msgpack_object *part = &op->ptr[i], *base64 = rpc_member(part, "base64");
+        const msgpack_object *part = &op->ptr[i];
 
         if (rpc_is_true(rpc_member(part, "ephemeral")))
             return "a transaction cannot create an ephemeral node: call a recipe, which "
                    "returns a lease";
-        if (base64 != NULL && part->via.map.size == 1) {
-            if (!put_base64(out, rpc_bytes(base64))) return "a value is not valid Base64";
+        if (rpc_member(part, "base64") != NULL) {
+            if (!put_base64(out, part)) return "a value is not valid Base64";
         } else if (ends_with_id && i + 1 == op->size &&
                    routes_read_number(rpc_bytes(part), &id)) {
             pack_uint(out, id);

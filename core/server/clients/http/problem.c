@@ -72,10 +72,18 @@ void problem_send(struct exchange *x, int status, int code, const char *why)
     problem_end(x, status);
 }
 
+bool problem_has_recipe_code(const msgpack_object *error, const char *code)
+{
+    const msgpack_object *value = rpc_member(rpc_member(error, "details"), "value");
+
+    return bytes_equal(rpc_bytes(rpc_member(value, "code")), bytes_str(code));
+}
+
 void problem_send_native(struct exchange *x, int status, const msgpack_object *error)
 {
     static const char *const members[] = { "index", "value", "retry_ms", "persistent" };
 
+    if (problem_has_recipe_code(error, "bad_argument")) status = 400;
     problem_begin(x, status, (int) rpc_int(rpc_member(error, "code"), 0),
                   rpc_bytes(rpc_member(error, "message")));
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {

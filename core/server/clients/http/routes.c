@@ -20,7 +20,7 @@ const struct http_route HTTP_ROUTES[] = {
       P(STAT) | P(CHILDREN) | P(RECURSIVE) | P(CONSISTENCY) | P(IF_NONE_MATCH), HTTP_BODY_NONE,
       route_get_node, "Returns a node's raw value, or a listing of one moment." },
     { "PUT", "/v1/nodes/{path}", "putNode",
-      P(IF_MATCH) | P(IF_NONE_MATCH) | P(LEASE) | P(KEY), HTTP_BODY_RAW,
+      P(TTL) | P(IF_MATCH) | P(IF_NONE_MATCH) | P(LEASE) | P(KEY), HTTP_BODY_RAW,
       route_put_node, "Creates a node with its missing ancestors, or replaces its value." },
     { "DELETE", "/v1/nodes/{path}", "deleteNode",
       P(RECURSIVE) | P(IF_MATCH) | P(LEASE) | P(KEY), HTTP_BODY_NONE,

@@ -20,7 +20,7 @@ enum http_param_type {
     P(RECURSIVE, "recursive", HTTP_FLAG, "Include the whole subtree.") \
     P(STAT, "stat", HTTP_FLAG, "Return the node's data and metadata as JSON.") \
     P(CONSISTENCY, "consistency", HTTP_TEXT, "`strong` (default), or `any` for this server's possibly outdated data.") \
-    P(TTL, "ttl", HTTP_DURATION, "The lease's time to live, from 1s to 30d (default: 30s).") \
+    P(TTL, "ttl", HTTP_DURATION, "The time to live of the lease (default: 30s) or the node, from 1s to 30d.") \
     P(WAIT, "wait", HTTP_DURATION, "How long to wait (default: 0s for a lock, otherwise 30s).") \
     P(POLL, "poll", HTTP_DURATION, "With an Idempotency-Key: when to respond with `pending` (default and maximum: 50s).") \
     P(DELAY, "delay", HTTP_DURATION, "The lock delay after the lease expires (default: 5s).") \

@@ -106,18 +106,34 @@ static void put_event(struct buf *out, uint64_t zxid, const msgpack_object_array
     buf_put_u8(out, '}');
 }
 
+/* The response names the refused watches only after the replay. A cursor that is sent earlier
+ * would skip their events. Until then they are in the body of the job (watches.h). */
+static void deliver_missed(struct exchange *x)
+{
+    LIST_EACH(at, &x->conn->started)
+    {
+        const struct job *j = CONTAINER_OF(at, struct job, member);
+
+        if (j->kind != JOB_WATCHES_MANY) continue;
+        if (j->body.len > 0) {
+            buf_clear(&x->reply.body);
+        } else if (x->watch.wants_stream) {
+            deliver(x);
+        } else {
+            x->closes = true; /* ends the replay */
+            reply(x, NULL);
+        }
+        return;
+    }
+}
+
 static void on_events(struct exchange *x, uint64_t zxid, const msgpack_object_array *events)
 {
     for (uint32_t i = 0; i < events->size; i++)
         put_event(&x->reply.body, zxid, &events->ptr[i].via.array);
     advance(x, zxid);
-    if (x->watch.is_set ||
-        (x->watch.wants_stream && x->reply.body.len >= MISSED_BYTES_AIM)) {
-        deliver(x);
-    } else if (x->reply.body.len >= MISSED_BYTES_AIM) {
-        x->closes = true; /* ends the replay */
-        reply(x, NULL);
-    }
+    if (x->watch.is_set) deliver(x);
+    else if (x->reply.body.len >= MISSED_BYTES_AIM) deliver_missed(x);
 }
 
 /* After `lagged`, the client resumes from its cursor, and gets an error if that is impossible. */
@@ -142,7 +158,9 @@ static void on_set(struct exchange *x, msgpack_object *result)
     if (refused != NULL && refused->via.array.size > 0) {
         const int code = (int) rpc_int(&refused->via.array.ptr[0].via.array.ptr[1], 0);
 
-        problem_send(x, problem_status(code), code, NULL);
+        problem_send(x, problem_status(code), code,
+                     code == ERR_BAD_PATH ? "a `path` is invalid, or does not begin with /"
+                                          : NULL);
         return;
     }
     x->watch.is_set = true;

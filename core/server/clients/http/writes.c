@@ -97,11 +97,32 @@ static bool session_owns_nodes(const struct exchange *x)
     return owns;
 }
 
+/* An error without a zxid leaves open whether the request was applied, and another attempt may
+ * need the session. */
+static bool is_final(const msgpack_object *error)
+{
+    return rpc_member(rpc_member(error, "details"), "zxid") != NULL;
+}
+
+static void close_unused_session(struct exchange *x)
+{
+    pack_uint(exchange_request(x, METHOD_SESSION_CLOSE, 1, NULL), x->write.session);
+    exchange_send(x);
+    x->write.session = x->renew_ms = 0;
+}
+
 /* A leader of 0.5.0 does not know `_lease`. */
 static bool on_old_leader(struct exchange *x, int code, const msgpack_object *error)
 {
     if (code == ERR_NO_RECIPE) problem_send_native(x, 503, error);
     return code == ERR_NO_RECIPE;
+}
+
+/* No client can release the grant. Its key is forgotten with it, as after a release. */
+static bool on_keep_error(struct exchange *x, int code, const msgpack_object *error)
+{
+    if (x->write.gives_grant && is_final(error)) close_unused_session(x);
+    return on_old_leader(x, code, error);
 }
 
 static void keep(struct exchange *x)
@@ -115,7 +136,7 @@ static void keep(struct exchange *x)
     pack_uint(out, ttl_ms_of(x));
     pack_map(out, 2);
     put_seq(x, out, seq_of_write(x) + 1);
-    x->on_error = on_old_leader;
+    x->on_error = on_keep_error;
     exchange_send(x);
 }
 
@@ -147,10 +168,8 @@ static void open_session(struct exchange *x);
 /* These are the errors of a call that had to wait or to own a node. It has written nothing. */
 static bool lacks_session(int code, const msgpack_object *error)
 {
-    const msgpack_object *value = rpc_member(rpc_member(error, "details"), "value");
-
     return code == ERR_BAD_MESSAGE || code == ERR_SESSION_EXPIRED ||
-           bytes_equal(rpc_bytes(rpc_member(value, "code")), BYTES_LIT("no_session"));
+           problem_has_recipe_code(error, "no_session");
 }
 
 static bool on_write_error(struct exchange *x, int code, const msgpack_object *error)
@@ -211,13 +230,6 @@ static void on_attached(struct exchange *x, msgpack_object *result)
     send_write(x);
 }
 
-static void close_unused_session(struct exchange *x)
-{
-    pack_uint(exchange_request(x, METHOD_SESSION_CLOSE, 1, NULL), x->write.session);
-    exchange_send(x);
-    x->write.session = x->renew_ms = 0;
-}
-
 /* W1 */
 static void on_claimed(struct exchange *x, msgpack_object *result)
 {
@@ -238,10 +250,9 @@ static void on_claimed(struct exchange *x, msgpack_object *result)
     exchange_send(x);
 }
 
-/* An error without a zxid leaves open whether another attempt has begun to use the session. */
 static bool on_claim_error(struct exchange *x, int code, const msgpack_object *error)
 {
-    if (rpc_member(rpc_member(error, "details"), "zxid") != NULL) close_unused_session(x);
+    if (is_final(error)) close_unused_session(x);
     if (code != ERR_REFUSED) return on_old_leader(x, code, error);
     problem_send_native(x, 422, error);
     return true;

@@ -8,7 +8,7 @@
  *     _lease.keep     the next seq, if the session now owns nodes
  *
  * Invariants: W1 all attempts with one key send the same seq in the same session, so they are applied
- * once, and a waiting call keeps its place. W2 a session that may get a grant expires within the
+ * once, and a waiting call keeps its place. W2 a session that may get a declared grant expires within the
  * request's `ttl`. W3 a write under a lease has all of that lease's nodes as guards. */
 #ifndef CORE_SERVER_CLIENTS_HTTP_WRITES_H
 #define CORE_SERVER_CLIENTS_HTTP_WRITES_H
