@@ -37,19 +37,18 @@
 local lock <const> = {}
 lock.about = { _declarations = 1, _doc = "An exclusive lock on one or several resources, with fencing tokens." }
 
-local DELAY_MS_MAX <const> = 60000
-local MAX_HOLD_MS_MIN <const>, MAX_HOLD_MS_MAX <const> = 100, 30 * 24 * 3600000
 local PATHS_MAX <const> = 64
 local NO_DELAY <const> = { no_delay = true }
 
 local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for the lock." }
-local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
+local DELAY <const> = { "natural?", max = 60000, unit = "milliseconds",
                         doc = "The lock delay, in milliseconds (default 5000). If the holder loses the lock, for " ..
                               "example because its session expires, the lock stays unavailable for this long. A " ..
                               "normal release causes no delay." }
-local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX, unit = "milliseconds",
+local MAX_HOLD <const> = { "natural?", min = 100, max = 30 * 24 * 3600000, unit = "milliseconds",
                            doc = "The maximum hold time: the holder loses the lock after this many milliseconds." }
 local LABEL <const> = { "string?", max = 100, doc = "A text that `tidelock locks` shows, such as a request's ID." }
+local NOT_ACQUIRED <const> = "Nil if you passed `try = true` and the call could not acquire the lock immediately."
 local REMAINING <const> = { "natural?", doc = "The milliseconds until `max_hold` ends, if it was set." }
 
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
@@ -107,8 +106,7 @@ lock.about.acquire = {
     max_hold = MAX_HOLD,
     label = LABEL,
   },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call could not acquire the lock " ..
-                              "immediately.", fields = {
+  result = { "record?", doc = NOT_ACQUIRED, fields = {
     path = "path", token = "integer", remaining = REMAINING,
   } },
   errors = { conflict = "A reentrant call passed `max_hold`, but the session first acquired the lock without " ..
@@ -187,8 +185,7 @@ lock.about.acquire_all = {
     max_hold = MAX_HOLD,
     label = LABEL,
   },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call could not acquire the lock " ..
-                              "immediately.", fields = {
+  result = { "record?", doc = NOT_ACQUIRED, fields = {
     path = "path", paths = { "list", of = "path" }, token = "integer", remaining = REMAINING,
   } },
 }

@@ -29,7 +29,6 @@
 local rwlock <const> = {}
 rwlock.about = { _declarations = 1, _doc = "A fair read-write lock with upgrade and downgrade." }
 
-local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 local COUNTED_MAX <const> = 1000 -- readers that `state` reads one by one
 
 local GRANT <const> = { path = "path", token = "integer" }
@@ -38,6 +37,7 @@ local DELAY <const> = { "natural?", max = 60000, unit = "milliseconds",
                         doc = "The lock delay, in milliseconds (default 5000). If the holder loses the lock, calls " ..
                               "that it excluded wait this much longer." }
 local LABEL <const> = { "string?", max = 100, doc = "A text that `tidelock locks` shows, such as a request's ID." }
+local NOT_ACQUIRED <const> = "Nil if you passed `try = true` and the call could not acquire the lock immediately."
 local NOT_HELD <const> = "The token holds no read lock to upgrade, or no write lock to downgrade."
 local HELD_AGAIN <const> = { doc = "The session has acquired the lock more than once (reentrantly). Release the " ..
                                    "extra acquisitions first.",
@@ -124,8 +124,7 @@ rwlock.about.read = {
     label = LABEL,
     delay = DELAY,
   },
-  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
-                                              "lock immediately." },
+  result = { "record?", fields = GRANT, doc = NOT_ACQUIRED },
 }
 function rwlock.read(tx, args)
   return acquire(tx, args, "read")
@@ -143,8 +142,7 @@ rwlock.about.write = {
     label = LABEL,
     delay = DELAY,
   },
-  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
-                                              "lock immediately." },
+  result = { "record?", fields = GRANT, doc = NOT_ACQUIRED },
   errors = { deadlock = "The session of a reentrant call holds a read lock. Use `rwlock.upgrade`." },
 }
 function rwlock.write(tx, args)
@@ -187,8 +185,7 @@ rwlock.about.upgrade = {
   grant = { release = "release", own_try = true },
   waits = true,
   args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
-  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
-                                              "lock immediately." },
+  result = { "record?", fields = GRANT, doc = NOT_ACQUIRED },
   errors = {
     deadlock = "Another reader is already waiting to upgrade, so each would wait for the other.",
     not_held = NOT_HELD,
@@ -214,7 +211,7 @@ function rwlock.upgrade(tx, args)
     return exchange(tx, mine, lock .. "/writer")
   end
   if args.try then return nil end
-  if not tx:exists(mark) then tx:create(mark, tx.id, EPHEMERAL) end
+  if not tx:exists(mark) then tx:create(mark, tx.id, { ephemeral = true, parents = true, transient = true }) end
   return tx:wait(other or delay_record, mine, { within = delay })
 end
 

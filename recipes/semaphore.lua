@@ -23,7 +23,6 @@ local semaphore <const> = {}
 semaphore.about = { _declarations = 1, _doc = "A counting semaphore from which a caller can take several permits " ..
                                               "at once." }
 
-local PARENTS <const> = { parents = true }
 local NO_DELAY <const> = { no_delay = true }
 local COUNTED_MAX <const> = 1000 -- holders that `state` reads one by one
 
@@ -44,7 +43,7 @@ local function set_limit(tx, path, limit)
   if tx:exists(path) then
     tx:set(path, "limit " .. limit)
   else
-    tx:create(path, "limit " .. limit, PARENTS)
+    tx:create(path, "limit " .. limit, { parents = true })
   end
 end
 
