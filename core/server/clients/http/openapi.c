@@ -33,7 +33,7 @@ static const char SCHEMAS[] =
     FIRST(Stat, OBJECT(FIRST(czxid, TEXT) AND(mzxid, TEXT) AND(pzxid, TEXT) AND(ctime, NUMBER)
         AND(mtime, NUMBER) AND(version, NUMBER) AND(cversion, NUMBER) AND(aversion, NUMBER)
         AND(ephemeralOwner, TEXT) AND(dataLength, NUMBER) AND(numChildren, NUMBER)
-        AND(ttl, NUMBER) AND(container, FLAG)))
+        AND(ttl, NUMBER) AND(container, NUMBER)))
     AND(Node, OBJECT(FIRST(path, TEXT) AND(stat, REF(Stat)) AND(data, DATA)))
     AND(Event, OBJECT(FIRST(kind, TEXT) AND(path, TEXT) AND(zxid, TEXT) AND(data, DATA)))
     AND(Lease, OBJECT(LEASE_FIELDS))

@@ -4,7 +4,7 @@
 #include "core/json/json.h"
 
 /* clang-format off */
-static const struct kind {
+static const struct declared_kind {
     const char *name, *members;
     const char *min, *max; /* the keywords for these options */
 } KINDS[] = {
@@ -24,8 +24,8 @@ static const struct kind {
 };
 /* clang-format on */
 
-struct type {
-    const struct kind *kind;
+struct declared_type {
+    const struct declared_kind *kind;
     bool is_optional;
     const msgpack_object *options, *fields; /* each may be NULL */
 };
@@ -63,9 +63,9 @@ static bool has_options(const msgpack_object *map)
            known == map->via.map.size;
 }
 
-static struct type type_of(const msgpack_object *declared)
+static struct declared_type type_of(const msgpack_object *declared)
 {
-    struct type t = { .kind = &KINDS[0] };
+    struct declared_type t = { .kind = &KINDS[0] };
     struct bytes name = declared == NULL ? BYTES_LIT("any") : rpc_bytes(declared);
 
     if (name.ptr == NULL && declared->type == MSGPACK_OBJECT_ARRAY &&
@@ -87,7 +87,7 @@ static struct type type_of(const msgpack_object *declared)
     return t;
 }
 
-static bool is(struct type t, const char *name)
+static bool is(struct declared_type t, const char *name)
 {
     return strcmp(t.kind->name, name) == 0;
 }
@@ -109,7 +109,7 @@ static void put_required(struct buf *out, const msgpack_object_map *fields)
     bool has_begun = false;
 
     for (uint32_t i = 0; i < fields->size; i++) {
-        const struct type t = type_of(&fields->ptr[i].val);
+        const struct declared_type t = type_of(&fields->ptr[i].val);
 
         if (t.is_optional || is(t, "any") || !is_field(rpc_bytes(&fields->ptr[i].key)))
             continue;
@@ -141,7 +141,7 @@ static void put_fields(struct buf *out, const msgpack_object *declared, bool is_
 
 static void put_type(struct buf *out, const msgpack_object *declared, bool is_result)
 {
-    struct type t = type_of(declared);
+    struct declared_type t = type_of(declared);
     const msgpack_object *min = rpc_member(t.options, "min");
 
     /* A string or {"base64": ...}. Generated clients lose the string of such a `oneOf`. */
