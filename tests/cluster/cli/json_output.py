@@ -27,6 +27,7 @@ create /ttl --ttl 10m
 get /a
 set /a 2
 - touch /ttl
+put /ttl x
 history /a
 revert /a
 - forget /ttl
