@@ -26,7 +26,7 @@ FILE = "/archive/site/$TIDELOCK_BACKUP_NAME"
 WORKING = "cat >" + FILE
 SETTINGS = "upload = sh /archive/upload\ndownload = cat %s\nlist = ls /archive/site" % FILE
 INSTALL = "tidelock deploy install /backup/prod/10.0.0.1.bundle"
-DIRECTORY = "/var/lib/tidelock-backup"
+DIRECTORY, MARK = "/var/lib/tidelock-backup", "/var/lib/tidelock-archive/.uploaded"
 
 site = Site()
 host, facts = Machine(site, 1).install(BIN), {}
@@ -110,7 +110,7 @@ def a_truncated_file_does_not_count_as_uploaded():
     set_upload("head -c 9 >%s; exit 1" % FILE)
     archive_write("/second")
     wait_for(lambda: "could not be replaced" in host.log("tidelock-upload"), "it is repeated")
-    host.do("flock %s/upload-lock.part test ! -e /var/lib/tidelock-archive/.uploaded" % DIRECTORY)
+    host.do("flock %s/upload-lock.part test ! -e %s" % (DIRECTORY, MARK))
     wait_reported(True)
     set_upload(WORKING)
     host.do("systemctl restart tidelock-upload")
@@ -120,13 +120,18 @@ def a_truncated_file_does_not_count_as_uploaded():
 
 @rule
 def doctor_reports_an_upload_service_that_has_not_run_for_minutes():
-    host.do("systemctl stop tidelock-upload; touch -d -6min /var/lib/tidelock-archive/.uploaded")
+    host.do("systemctl stop tidelock-upload; touch -d -6min " + MARK)
     wait_reported(True)
     host.do("systemctl start tidelock-upload")
     wait_reported(False)
-    host.do("touch -d -6min /var/lib/tidelock-archive/.uploaded")
-    wait_for(lambda: host.do("find /var/lib/tidelock-archive/.uploaded -mmin -5"),
-             "an idle service renews the mark")
+
+
+@rule
+def an_idle_upload_service_renews_its_mark():
+    host.do("systemctl stop tidelockd")
+    wait_uploaded()
+    host.do("flock %s/upload-lock.part touch -d -6min %s" % (DIRECTORY, MARK))
+    wait_for(lambda: host.do("find %s -mmin -5" % MARK), "the mark is renewed")
 
 
 @rule
