@@ -57,7 +57,7 @@ CASES = {
     "export json": Case("export json PATH"),
     "create": Case("create PATH/a/b --parents"),
     "set": Case("set PATH x"),
-    "put": Case("put PATH x"),
+    "put": Case("put PATH/a x"),
     "touch": Case("touch PATH/a", ("create PATH/a --ttl 10m",)),
     "delete": Case("delete PATH"),
     "delete --recursive": Case("delete PATH --recursive", ("create PATH/a",)),
