@@ -29,6 +29,7 @@
 #include "tests/sim/checks/tenure.h"
 #include "tests/sim/workloads/mirror_workload.h"
 #include "tests/sim/workloads/timer_workload.h"
+#include "tests/sim/workloads/lease_workload.h"
 #include "tests/sim/world/world.h"
 #include "tests/sim/clients/zookeeper_clients.h"
 
@@ -255,6 +256,7 @@ static void judge_ops(struct world *w, const struct txn *t, uint64_t zxid, uint3
         lifetimes_op(w, t, clock_ms, &op);
         auth_workload_op(w, zxid, &op);
         mirror_workload_op(w, zxid, &op);
+        lease_workload_op(w, zxid, clock_ms, &op);
         if (op.kind == OP_CREATE) hearing_op(w, HEARING_CREATED, op.path, op.data);
         if (op.kind == OP_SET) hearing_op(w, HEARING_CHANGED, op.path, op.data);
         if (op.kind == OP_DELETE) hearing_op(w, HEARING_DELETED, op.path, op.data);

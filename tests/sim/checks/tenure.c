@@ -6,6 +6,7 @@
 #include "core/base/hash.h"
 #include "tests/sim/clients/guests.h"
 #include "tests/sim/checks/lifetimes.h"
+#include "tests/sim/workloads/lease_workload.h"
 #include "tests/sim/world/world.h"
 
 enum { SESSIONS_MAX = 1 << 12, NODES_KNOWN_MAX = 1 << 16, DELETED_MAX = 256 };
@@ -113,7 +114,8 @@ static void deleted(struct world *w, const struct op *op)
 
     if (n->owner == 0) return;
     session_at(t, n->owner)->ephemerals--;
-    if (t->bereft_count < DELETED_MAX && !lifetimes_has_lease(w, op->path)) {
+    if (t->bereft_count < DELETED_MAX && !lifetimes_has_lease(w, op->path) &&
+        !bytes_equal(op->path, BYTES_LIT(LEASE_WORKLOAD_HOLDER))) {
         t->bereft[t->bereft_count++] = n->owner;
     }
     n->owner = 0;

@@ -4,7 +4,7 @@
  *     T2  an ephemeral node is made for a session that lives
  *     T3  a session's end leaves none of its ephemeral nodes
  *     T4  nobody but a client, and what cleans up behind its calls, deletes an ephemeral node
- *         whose session lives, unless it has a lease (K4 of lifetimes.h)
+ *         whose session lives, unless it has a lease (K4 of lifetimes.h) or is asked to stop (V3)
  *     T5  a session is closed by who knows its secret, else it expires; never early (A4)
  *     T6  every node that a client was told it made for its session is there, and no other
  *     T7  in the end no session lives but those of clients that do (life.c) */

@@ -23,6 +23,7 @@
 #include "tests/sim/workloads/subtree_workload.h"
 #include "tests/sim/workloads/mirror_workload.h"
 #include "tests/sim/workloads/timer_workload.h"
+#include "tests/sim/workloads/lease_workload.h"
 #include "tests/sim/world/world.h"
 #include "tests/sim/clients/zookeeper_clients.h"
 
@@ -206,6 +207,7 @@ void life_run(struct world *w)
     upgrade_start(w);
     subtree_workload_start(w);
     timer_workload_start(w);
+    lease_workload_start(w);
     zookeeper_clients_start(w);
     auth_workload_start(w);
     mirror_workload_start(w);

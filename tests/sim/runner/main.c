@@ -97,6 +97,9 @@ static void print_sum(const struct stats *s, double took)
            s->mirror_reads, s->mirror_leases, s->mirror_recalls);
     printf("listings: later pages %" PRIu64 ", restarts %" PRIu64 "\n", s->later_pages,
            s->listing_restarts);
+    printf("leases: kept or renewed %" PRIu64 ", writes %" PRIu64 ", stopped %" PRIu64
+           ", expired %" PRIu64 "\n",
+           s->lease_renewals, s->lease_writes, s->lease_stops, s->lease_expiries);
     printf("ZooKeeper clients: writes %" PRIu64 ", sessions resumed %" PRIu64 "\n",
            s->zookeeper_writes, s->zookeeper_resumes);
     printf("recipes used %" PRIu64 " times, calls withdrawn %" PRIu64

@@ -181,6 +181,7 @@ struct options options_draw(uint64_t seed)
     /* Slow links would never catch up with a recipe that writes all the time. */
     o.timer_workload = seed % 5 == 0 && o.link_kbit == 0;
     o.listings = seed % 4 == 1;
+    o.lease_workload = seed % 5 == 2;
     if (seed % 3 == 0 && o.guests > 0 && o.link_kbit == 0) o.zookeeper_clients = 2;
     return o;
 }
@@ -194,7 +195,7 @@ struct options options_calm(uint64_t seed)
     o.admin_gap_ms = o.cold_us = o.upgrade_ms = 0;
     o.link_kbit = o.own_bytes = o.distance_us = 0;
     o.subtree_workload = o.auth_workload = false;
-    o.timer_workload = o.listings = false;
+    o.timer_workload = o.lease_workload = o.listings = false;
     o.zookeeper_clients = 0;
     o.client_gap_us += 10000; /* scenarios last long, and count their slots */
     o.founders = o.nodes;

@@ -75,6 +75,7 @@ struct options {
     bool auth_workload;           /* users with names, in a cluster that judges: auth_workload.c */
     uint64_t faults;       /* FAULT_BITs of the kinds that may strike */
     bool timer_workload;
+    bool lease_workload;
     bool mirrors; /* mirror_workload.h */
     bool listings;              /* guests read listings in pages: guest_lists.c */
     uint32_t zookeeper_clients; /* only in seeds with guests */

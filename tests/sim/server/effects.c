@@ -16,6 +16,7 @@
 #include "tests/sim/workloads/subtree_workload.h"
 #include "tests/sim/workloads/mirror_workload.h"
 #include "tests/sim/workloads/timer_workload.h"
+#include "tests/sim/workloads/lease_workload.h"
 #include "tests/sim/faults/pauses.h"
 #include "tests/sim/world/world.h"
 
@@ -121,6 +122,8 @@ static void io_answer(void *ctx, uint64_t tag, int code, struct bytes result)
         scenario_requests_answer(n->world, tag, code, result);
     } else if (subtree_workload_owns(tag)) {
         subtree_workload_answer(n->world, tag, code, result);
+    } else if (lease_workload_owns(tag)) {
+        lease_workload_answer(n->world, code, result);
     } else if (!timer_workload_owns(tag) && !mirror_workload_owns(tag) &&
                !upgrade_owns(tag)) {
         clients_answer(n, tag, code, result);

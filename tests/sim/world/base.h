@@ -27,6 +27,7 @@ struct stats { /* only counts: main.c adds them up as an array */
     uint64_t judged, not_permitted;
     uint64_t mirror_reads, mirror_leases, mirror_recalls;
     uint64_t later_pages, listing_restarts;
+    uint64_t lease_renewals, lease_writes, lease_stops, lease_expiries;
     uint64_t waited_us; /* by loops, for cold disks */
     uint64_t by_kind[FAULT_KINDS];
 };

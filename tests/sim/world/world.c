@@ -14,6 +14,7 @@
 #include "tests/sim/workloads/subtree_workload.h"
 #include "tests/sim/workloads/mirror_workload.h"
 #include "tests/sim/workloads/timer_workload.h"
+#include "tests/sim/workloads/lease_workload.h"
 #include "tests/sim/world/world.h"
 #include "tests/sim/clients/zookeeper_clients.h"
 
@@ -89,6 +90,7 @@ void world_init(struct world *w, const struct options *o)
     admin_init(w);
     subtree_workload_init(w);
     timer_workload_init(w);
+    lease_workload_init(w);
     auth_workload_init(w);
     for (uint32_t id = 1; id <= o->founders; id++) node_start(&w->nodes[id - 1]);
 }
@@ -104,6 +106,7 @@ void world_fini(struct world *w)
     admin_fini(w);
     subtree_workload_fini(w);
     timer_workload_fini(w);
+    lease_workload_fini(w);
     scenario_requests_fini(w);
     auth_workload_fini(w);
     network_fini(w);

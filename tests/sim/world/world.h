@@ -14,6 +14,7 @@ struct events;
 struct flight;
 struct guests;
 struct hearing;
+struct lease_workload;
 struct mirror_workload;
 struct auth_workload;
 struct shared;
@@ -51,6 +52,7 @@ struct world {
     struct subtree_workload *subtree_workload;
     struct timer_workload *timer_workload; /* NULL: this seed has none */
     struct mirror_workload *mirror_workload; /* likewise */
+    struct lease_workload *lease_workload; /* likewise */
     struct auth_workload *auth_workload; /* NULL: nobody has a name */
     struct buf scenario_requests;    /* of a scenario: scenario_requests.h */
     struct stats stats;
