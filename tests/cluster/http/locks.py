@@ -28,7 +28,7 @@ def a_lock_has_one_holder_and_its_lease_fences_writes():
     held = a.ok("POST", "/v1/locks/one?ttl=10m")
     lease = held["lease"]
     same(b.ok("GET", "/v1/locks/one")["token"], held["token"])
-    for wait in ("0s", "100ms"):
+    for wait in ("0", "0s", "100ms"):
         refused = b.ask("POST", "/v1/locks/one?wait=" + wait)
         same((refused.outcome(), refused.json()["reason"]), ("409 timeout", "held"))
     c.ok("PUT", "/v1/nodes/fenced", "mine", Tidelock_Lease=lease)

@@ -120,7 +120,7 @@ static bool read_duration(struct bytes text, uint64_t *ms)
             return routes_read_number(bytes_of(text.ptr, text.len - len), ms) &&
                    !__builtin_mul_overflow(*ms, units[i].ms, ms);
     }
-    return false;
+    return routes_read_number(text, ms) && *ms == 0;
 }
 
 /* Returns what is wrong with the value, or NULL. */
