@@ -22,7 +22,7 @@ def handle(job):
         gc.collect()
         with open("/proc/self/statm") as pages:
             name += " %d" % (int(pages.read().split()[1]) * os.sysconf("SC_PAGE_SIZE"))
-    print(name, flush=True)
+    os.write(1, name.encode() + b"\n")  # one write, because the workers share their output
 
 
 async def handle_async(job):
