@@ -111,7 +111,7 @@ def who_pipes_data_that_is_not_read_is_told() -> None:
 @rule
 def a_word_that_is_nearly_right_is_named() -> None:
     fails(USAGE, "did you mean tidelock create?", "creat", "/x")
-    fails(USAGE, "did you mean tidelock set?", "put", "/x", "y")
+    fails(USAGE, "did you mean tidelock set?", "write", "/x", "y")
     fails(USAGE, "did you mean tidelock recipe show?", "recipe", "shwo", "lock")
     fails(USAGE, "did you mean --parents?", "create", "/x", "--parent")
     fails(USAGE, "did you mean --timeout?", "get", "/x", "--tiemout=5")

@@ -90,7 +90,7 @@ def every_command_prints_binary_data_as_get_does() -> None:
 def a_mistake_names_its_operation_and_nothing_is_done() -> None:
     for part, *ops in (["operation 2: set", "set /t lost", "set /t x --versoin 3"],
                        ["did you mean delete?", "delet /t"],
-                       ["unknown operation 'put'", "put /t x"],
+                       ["unknown operation 'store'", "store /t x"],
                        ["data is missing", "set /t"], ["not closed", "set /t 'x"],
                        ["whole transaction", "set /t x --guard /l:1"], ["no operation", "# no"],
                        ["'/b'", "get /a /b"], ["standard input is already used", "-"]):

@@ -135,7 +135,7 @@ def a_first_start_waits_for_every_member():
         same((status["round"], status["chosen"]), (0, 0), "round and chosen")
     doctor = subprocess.run([TIDELOCK, "doctor", "--servers", clients[1]], capture_output=True,
                             text=True, timeout=60, check=False)
-    assert "start every server in `members`" in doctor.stdout, doctor
+    assert "start the other servers" in doctor.stdout, doctor
 
 
 @rule
